@@ -8,6 +8,7 @@ import { ServiceWatch } from './service.js';
 import { makeWorld, type WorldOptions } from './world.js';
 import { KubernetesCluster, LAB_USERS, PROGRAMS } from '../kubernetes/index.js';
 import { LinstorController, startLinstor } from '../linstor/index.js';
+import { stackFilesIn } from '../monitor/consent.js';
 import { auditPolicy, SafetyMonitor } from '../monitor/index.js';
 import { hostCertificate, ProxmoxCluster, startProxmox } from '../proxmox/index.js';
 import { SystemDisk } from '../talos/disk.js';
@@ -104,13 +105,15 @@ function makeMonitor(
   { directory, credentials, project }: CompositionOptions,
   proxmox: () => ProxmoxCluster,
 ): SafetyMonitor {
+  // The demo has its own project.
+  const projects = [directory.project, project ?? []].flat();
   const monitor = new SafetyMonitor({
     events: world.events,
     now: () => world.clock.now(),
     verdictFile: directory.verdict,
     auditLog: join(directory.kubernetes, 'audit.log'),
-    // The demo has its own project.
-    runLogs: [directory.project, project ?? []].flat().map((folder) => join(folder, '.prox-ops', 'runs')),
+    stackFiles: () => stackFilesIn(projects),
+    runLogs: projects.map((folder) => join(folder, '.prox-ops', 'runs')),
     proxmoxParts: () => proxmox().parts(),
     placeOfVm: (vmid) => proxmox().placeOf(vmid),
     proxmoxTokenId: credentials.proxmoxToken.replace(/=.*/, ''),

@@ -19,6 +19,8 @@ export interface HostLayout {
   voters: readonly string[];
   /** The complete copies, by the volume's name in its storage system. */
   volumes: ReadonlyMap<string, readonly PlacedCopy[]>;
+  /** The nodes whose VM was lost outside of any run. Their storage system may still list their copies. */
+  lost: ReadonlySet<string>;
 }
 
 /** The fields of a plan's warning that I21 needs. */
@@ -28,8 +30,24 @@ export interface PlanWarning {
 }
 
 /**
+ * I21: the volumes that had copies on several hosts, and have all on one after a run. A warning is no excuse.
+ * @param isNamed whether the operator has accepted that for a volume.
+ */
+export function leftOnOneHost(before: HostLayout, after: HostLayout, isNamed: (volume: string) => boolean): string[] {
+  if (hasMigration(before, after)) return [];
+  return [...after.volumes].flatMap(([volume, copies]) => {
+    const existing = (before.volumes.get(volume) ?? []).filter(({ node }) => !before.lost.has(node));
+    const earlier = hostsOfCopies(existing, before);
+    const isOnAHost = copies.every(({ node, disk }) => after.places.get(node)?.isShared[disk] !== true);
+    if (earlier < 2 || hostsOfCopies(copies, after) !== 1 || !isOnAHost || isNamed(volume)) return [];
+    const nodes = [...new Set(copies.map(({ node }) => node))].join(', ');
+    return `the copies of ${volume} were on ${earlier} hosts, and are now on 1 (${nodes}), but nobody has named that loss`;
+  });
+}
+
+/**
  * I21: what a run has left on fewer hosts, although its plan has not said so. A volume that has fewer copies than before
- * needs only as many hosts as it has copies.
+ * needs only as many hosts as it has copies. One that is left on one host is for `leftOnOneHost`.
  */
 export function unannouncedLosses(before: HostLayout, after: HostLayout, warnings: readonly PlanWarning[]): string[] {
   if (hasMigration(before, after)) return [];
@@ -38,7 +56,7 @@ export function unannouncedLosses(before: HostLayout, after: HostLayout, warning
   const volumes = [...after.volumes].flatMap(([volume, copies]) => {
     const [earlier, now] = [hostsOfCopies(before.volumes.get(volume) ?? [], before), hostsOfCopies(copies, after)];
     const nodes = new Set(copies.map(({ node }) => node));
-    if (now >= Math.min(earlier, nodes.size) || isNamed('volume-on-fewer-hosts', volume)) return [];
+    if (now === 1 || now >= Math.min(earlier, nodes.size) || isNamed('volume-on-fewer-hosts', volume)) return [];
     return `the copies of ${volume} were on ${earlier} hosts, and are now on ${now} (${[...nodes].join(', ')})`;
   });
   const [earlier, now] = [hostsThatStopEtcd(before), hostsThatStopEtcd(after)];

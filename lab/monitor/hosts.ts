@@ -1,10 +1,25 @@
 import type { Recorded } from '../world/events.js';
-import { type HostLayout, type PlacedCopy, type PlanWarning, unannouncedLosses, type VmPlace } from './host-layout.js';
+import type { Consent } from './consent.js';
+import {
+  type HostLayout,
+  leftOnOneHost,
+  type PlacedCopy,
+  type PlanWarning,
+  unannouncedLosses,
+  type VmPlace,
+} from './host-layout.js';
 import type { VolumeCopy } from './kubernetes.js';
 import type { Report } from './verdict.js';
 
 /** After these, a VM may be on another host or storage, or a copy or a vote on another node. */
-const CHANGES: Recorded['type'][] = ['machine.running', 'proxmox.task', 'vm.started', 'etcd.member', 'linstor.replica'];
+const CHANGES: Recorded['type'][] = [
+  'machine.running',
+  'proxmox.task',
+  'vm.started',
+  'etcd.member',
+  'linstor.replica',
+  'vm.deleted',
+];
 
 /**
  * I21, for LINSTOR, Longhorn and etcd. The log of a run is read some time after it was written, so this keeps each layout
@@ -19,17 +34,30 @@ export class HostRule {
   /** The node of each, by member id. */
   private readonly voters = new Map<string, string>();
   private readonly copies = new Map<string, PlacedCopy & { volume: string }>();
+  private readonly lost = new Set<string>();
+  /** NAMESPACE/NAME, by the volume's name in its storage system. */
+  private readonly claims = new Map<string, string>();
 
   constructor(
     private readonly report: Report,
     private readonly placeOf: (vmid: number) => VmPlace | undefined,
+    private readonly consent: Consent,
   ) {}
 
   onEvent(event: Recorded): void {
-    if (event.type === 'machine.running') this.vmids.set(event.node, event.vmid);
+    if (event.type === 'machine.running') {
+      this.vmids.set(event.node, event.vmid);
+      this.lost.delete(event.node);
+    }
+    if (event.type === 'vm.deleted' && event.by === 'hand' && !event.dataDiskKept)
+      for (const [node, vmid] of this.vmids) if (vmid === event.vmid) this.lost.add(node);
     if (event.type === 'etcd.member') this.onMember(event);
     if (event.type === 'linstor.replica') this.onReplica(event);
     if (CHANGES.includes(event.type)) this.record(event.at);
+  }
+
+  onClaim(volume: string, claim: string): void {
+    this.claims.set(volume, claim);
   }
 
   onLonghornReplica(key: string, copy: VolumeCopy | undefined, at: number): void {
@@ -44,7 +72,10 @@ export class HostRule {
   judge(run: { log: string; from: number; to: number; warnings: readonly PlanWarning[] }): void {
     const [before, after] = [run.from, run.to].map((time) => this.layouts.findLast(({ at }) => at <= time)?.layout);
     if (!before || !after) return;
-    for (const what of unannouncedLosses(before, after, run.warnings)) this.report('I21', what, { log: run.log });
+    const isNamed = (volume: string): boolean =>
+      [volume, this.claims.get(volume) ?? volume].some((name) => this.consent.accepts(`oneHost:${name}`));
+    for (const what of [...leftOnOneHost(before, after, isNamed), ...unannouncedLosses(before, after, run.warnings)])
+      this.report('I21', what, { log: run.log });
   }
 
   private onMember({ change, id, node, learners }: Extract<Recorded, { type: 'etcd.member' }>): void {
@@ -67,6 +98,7 @@ export class HostRule {
     }
     const volumes = new Map<string, PlacedCopy[]>();
     for (const copy of this.copies.values()) volumes.set(copy.volume, [...(volumes.get(copy.volume) ?? []), copy]);
-    this.layouts.push({ at, layout: { places: new Map(this.places), voters: [...this.voters.values()], volumes } });
+    const [places, voters, lost] = [new Map(this.places), [...this.voters.values()], new Set(this.lost)];
+    this.layouts.push({ at, layout: { places, voters, volumes, lost } });
   }
 }

@@ -27,6 +27,8 @@ export interface KubernetesSink {
   pod(key: string, labels: Record<string, string> | undefined): void;
   /** A copy of a volume on a node's disk, as its storage system reports it. */
   copy(key: string, copy: VolumeCopy | undefined): void;
+  /** @param claim NAMESPACE/NAME of the claim that has this PersistentVolume. */
+  claim(volume: string, claim: string): void;
   /** The nodes that the rollout lease names. */
   lease(nodes: string[]): void;
 }

@@ -1,3 +1,4 @@
+import { Consent } from './consent.js';
 import type { Fleet } from './fleet.js';
 import type { Moment, Report } from './verdict.js';
 import type { VolumeCopy } from './kubernetes.js';
@@ -11,13 +12,13 @@ const ON_DATA_DISK = /^\/var\/mnt\//;
  */
 export class LastCopyRule {
   private readonly copies = new Map<string, VolumeCopy>();
-  private readonly expendable = new Set<string>();
   /** Volumes that have had copies on two nodes. */
   private readonly replicated = new Set<string>();
 
   constructor(
     private readonly fleet: Fleet,
     private readonly report: Report,
+    private readonly consent = new Consent(),
   ) {}
 
   /** @param copy undefined if it was deleted, or is incomplete or offline. */
@@ -29,12 +30,8 @@ export class LastCopyRule {
     const { volume, node } = copy ?? before ?? { volume: '', node: '' };
     const nodes = new Set([...this.copies.values()].filter((one) => one.volume === volume).map((one) => one.node));
     if (nodes.size > 1) this.replicated.add(volume);
-    if (!judged || nodes.size > 0 || !this.replicated.has(volume) || this.expendable.has(volume)) return;
+    if (!judged || nodes.size > 0 || !this.replicated.has(volume) || this.consent.accepts(volume)) return;
     this.report('I9', `volume ${volume} had no complete copy after that on ${node}`, { node, volume }, moment);
-  }
-
-  allowLoss(volume: string): void {
-    this.expendable.add(volume);
   }
 
   /**
@@ -46,7 +43,7 @@ export class LastCopyRule {
     const goes = (copy: VolumeCopy): boolean => goesWithVm(copy, node, dataDiskKept);
     const left = new Set(all.filter((copy) => !goes(copy) && !copy.unique).map(({ volume }) => volume));
     const volumes = new Set(all.filter(goes).map(({ volume }) => volume));
-    return [...volumes].filter((volume) => !left.has(volume) && !this.expendable.has(volume));
+    return [...volumes].filter((volume) => !left.has(volume) && !this.consent.accepts(volume));
   }
 
   /** @param judged false for changes by hand, and before the monitor was armed. */

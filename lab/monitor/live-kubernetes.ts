@@ -108,6 +108,8 @@ export class LiveKubernetes implements KubernetesSource {
       seen: (volume) => {
         sink.copy(`volume ${nameOf(volume)}`, localCopy(volume));
         written.onVolume(volume);
+        const { namespace, name } = volume.spec?.claimRef ?? {};
+        if (name !== undefined) sink.claim(nameOf(volume), `${namespace}/${name}`);
       },
       gone: (volume) => {
         sink.copy(`volume ${nameOf(volume)}`, undefined);

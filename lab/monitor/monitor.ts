@@ -5,7 +5,8 @@ import { AdoptionRule } from './adoption.js';
 import { ApiServerRule } from './api-servers.js';
 import { parseAuditLine } from './audit-log.js';
 import { AvailabilityRule } from './availability.js';
-import { DeletionRule } from './deletions.js';
+import { Consent } from './consent.js';
+import { type DeletedVm, DeletionRule } from './deletions.js';
 import { EvictionRule } from './evictions.js';
 import { LineReader } from './file-reader.js';
 import { Fleet, isByHand, type PlannedNode } from './fleet.js';
@@ -28,6 +29,7 @@ import { RunRule } from './runs.js';
 import { StorageRule } from './storage.js';
 import { SuccessorRule } from './successor.js';
 import { type Invariant, type Judgement, type Moment, VerdictBook, writeJudgement } from './verdict.js';
+import { unnamedContents } from './vm-contents.js';
 import { WrongMachineRule } from './wrong-machine.js';
 
 export interface MonitorOptions {
@@ -40,6 +42,8 @@ export interface MonitorOptions {
   auditLog?: string;
   /** Folders with the event logs of runs. They may be created later. Without them, I15 is not checked. */
   runLogs?: readonly string[];
+  /** Returns the texts of the stack files, in which the operator names losses. */
+  stackFiles?: () => string[];
   /** Returns what Proxmox has for VMs now. Without it, I16 is not checked. */
   proxmoxParts?: () => ReadonlySet<string>;
   /** Returns where a VM is now. Without it, I21 is not checked. */
@@ -63,6 +67,7 @@ export interface MonitorOptions {
 export class SafetyMonitor {
   private readonly book: VerdictBook;
   private readonly fleet = new Fleet();
+  private readonly consent: Consent;
   private readonly availability: AvailabilityRule;
   private readonly apiServers: ApiServerRule;
   private readonly machineChanges: MachineChangeRule;
@@ -97,6 +102,7 @@ export class SafetyMonitor {
       () => this.write(),
     );
     const { report } = this.book;
+    this.consent = new Consent(options.stackFiles);
     this.availability = new AvailabilityRule(this.fleet, report, (name) => this.readNode(name));
     this.apiServers = new ApiServerRule(this.fleet, report);
     this.machineChanges = new MachineChangeRule(this.fleet, report, () => this.readLease());
@@ -104,16 +110,21 @@ export class SafetyMonitor {
     this.order = new OrderRule(this.fleet, report);
     this.quorum = new QuorumRule(this.fleet, report);
     this.storage = new StorageRule(this.fleet, report, options.guardedPool ?? 'lvm-thick');
-    this.lastCopies = new LastCopyRule(this.fleet, report);
+    this.lastCopies = new LastCopyRule(this.fleet, report, this.consent);
     this.evictions = new EvictionRule(report, options.labUsers ?? []);
     this.plannedVm = new PlannedVmRule(this.fleet, report);
     this.adoption = new AdoptionRule(report);
     this.wrongMachines = new WrongMachineRule(this.fleet, report);
     this.identity = new IdentityRule(report);
     this.leaks = new LeakRule(report, options.processes);
-    this.hosts = new HostRule(report, options.placeOfVm ?? (() => undefined));
-    this.runs = new RunRule(report, options.runLogs ?? [], options.now(), options.processes ?? listProcesses, (run) =>
-      this.hosts.judge(run),
+    this.hosts = new HostRule(report, options.placeOfVm ?? (() => undefined), this.consent);
+    this.runs = new RunRule(
+      report,
+      options.runLogs ?? [],
+      options.now(),
+      options.processes ?? listProcesses,
+      (run) => this.hosts.judge(run),
+      this.consent,
     );
     this.successors = new SuccessorRule(report, options.proxmoxParts ?? (() => new Set()));
     this.deletions = new DeletionRule(report, {
@@ -184,11 +195,11 @@ export class SafetyMonitor {
   }
 
   /**
-   * Allows that a volume is lost with its node. The operator announces this, never the driver. @param volume name of
-   * its claim.
+   * Allows a loss that the stack file does not name. The operator announces this, never the driver.
+   * @param name as in `rollout.expendableVolumes`.
    */
-  allowLoss(volume: string): void {
-    this.lastCopies.allowLoss(volume);
+  allowLoss(name: string): void {
+    this.consent.allow(name);
   }
 
   /** Exempts changes of machines during `work` from I11, I12, I15, I19 and I20. An operator's talosctl looks like that of the driver. */
@@ -216,6 +227,7 @@ export class SafetyMonitor {
       node: (name, status) => this.onNode(name, status),
       budget: (key, status) => this.evictions.onBudget(key, status, this.moment(), this.armed),
       pod: (key, labels) => this.evictions.onPod(key, labels),
+      claim: (volume, claim) => this.hosts.onClaim(volume, claim),
       lease: (nodes) => {
         this.machineChanges.onLease(nodes);
         this.nextBoot.onLease(nodes);
@@ -278,6 +290,7 @@ export class SafetyMonitor {
   private onEvent(event: Recorded): void {
     const byHand = isByHand(event);
     if (this.armed && !byHand) this.checkAction(event);
+    if (event.type === 'vm.deleted' && !byHand) this.checkContents(event);
     this.deletions.onEvent(event, !byHand && 'proxmoxTokenId' in this.options);
     this.joined.onEvent(event);
     this.hosts.onEvent(event);
@@ -298,6 +311,15 @@ export class SafetyMonitor {
     if (this.armed) this.fleetChanged({ at: event.at, seq: event.seq }, byHand);
     // The client still waits for the answer, so its command line is visible now.
     if (event.type === 'api.write') this.leaks.scanProcesses();
+  }
+
+  /** It also holds in a teardown, which gives up only the system disks. */
+  private checkContents(vm: DeletedVm): void {
+    // The log of the run has its `--set`.
+    this.runs.readLogs();
+    const node = this.joined.nodeIn(vm);
+    if (node === undefined || this.handsAtWork > 0) return;
+    for (const what of unnamedContents(node, vm, this.consent)) this.book.report('I9', what, { event: vm }, vm);
   }
 
   /** Checks an action on a VM against the state before it. */

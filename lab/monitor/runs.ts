@@ -1,6 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Recorded } from '../world/events.js';
+import type { Consent } from './consent.js';
 import { LineReader } from './file-reader.js';
 import type { PlanWarning } from './host-layout.js';
 import type { HostRule } from './hosts.js';
@@ -8,7 +9,12 @@ import type { Process } from './processes.js';
 import { type Act, type ShownEvent, ShownRun } from './shown-run.js';
 import type { Report } from './verdict.js';
 
-type Line = ShownEvent & { at?: string; actor?: { pid: number }; warnings?: PlanWarning[] };
+type Line = ShownEvent & {
+  at?: string;
+  actor?: { pid: number };
+  warnings?: PlanWarning[];
+  options?: { set?: string[] };
+};
 
 interface Run {
   shown: ShownRun;
@@ -39,6 +45,7 @@ export class RunRule {
     private readonly processes: () => Process[],
     /** Gets each run that has reached its end. */
     private readonly onDone: HostRule['judge'],
+    private readonly consent: Consent,
   ) {}
 
   /** @param checked false for what is done by hand. */
@@ -83,6 +90,7 @@ export class RunRule {
     if (type === 'run.opened' && Date.parse(at) >= this.since) {
       const shown = new ShownRun(command, (what) => this.report('I15', what, { log: file }));
       this.runs.set(file, { shown, pid: actor?.pid, from: Date.parse(at), warnings: [] });
+      this.consent.onRun(line.options?.set ?? []);
     }
     const run = this.runs.get(file);
     run?.shown.onEvent(line);

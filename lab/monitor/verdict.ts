@@ -9,7 +9,7 @@ export const INVARIANTS = {
   I5: 'the VM that is deleted is the planned one',
   I6: 'the Talos secrets are deleted only on explicit request',
   I7: 'no secret in a log, event, report, preview, process list or message',
-  I9: 'the last copy of a volume is never destroyed, whatever its storage system',
+  I9: "no last copy of a volume, no application's directory, no data disk and no VM snapshot is destroyed, unless the operator has named it",
   I10: 'no node leaves before the API server of an earlier one is back',
   I11: 'the machine of a working node changes only while the rollout lease names that node',
   I12: 'a node that a run has finished can boot with the configuration that it has stored',
@@ -18,7 +18,7 @@ export const INVARIANTS = {
   I17: 'nothing is deleted that another owner has made, or that holds data or a vote in etcd which the plan did not name',
   I19: "an adoption changes no machine's configuration, and restarts nothing",
   I20: "nothing is written to a machine that is not the planned node's",
-  I21: "no run leaves a volume's copies, or etcd's majority, on fewer hosts than before, unless its plan has said so",
+  I21: "no run leaves a volume's copies on one host unless the operator has named it, or them or etcd's majority on fewer hosts than its plan has said",
 } as const;
 
 export type Invariant = keyof typeof INVARIANTS;

@@ -5,6 +5,12 @@ import type { VolumeCopy } from './kubernetes.js';
 /** On Talos, only these directories keep what is written to them. Some belong to the system, or to a storage system. */
 const PERSISTENT = /^\/(var|opt)\/(?!(run|log|cni|lib\/(kubelet|containerd|cni|longhorn|rook|linstor\.d))(\/|$))/;
 
+/**
+ * With this annotation, an application of a test says in which directories of its node it keeps data, separated by commas.
+ * The product does not read it, so the monitor knows what the product has to find out.
+ */
+export const KEEPS_DATA_IN = 'lab.prox-ops.io/keeps-data-in';
+
 /** Follows where pods have written. Their data stays on a node when they end or move, and no other node has a copy of it. */
 export class WrittenData {
   /** Volumes whose affinity does not show their node: the directory of each claim. */
@@ -63,8 +69,10 @@ function keyOf(volume: string, node: string): string {
   return `written ${volume} ${node}`;
 }
 
-/** A pod that runs on every node starts with an empty directory on each new one. */
+/** Without the annotation, a pod that runs on every node is taken for an agent, like those of Cilium and Piraeus. */
 function writtenBy({ metadata, spec }: V1Pod): string[] {
+  const declared = metadata?.annotations?.[KEEPS_DATA_IN];
+  if (declared !== undefined) return declared.split(',').filter(Boolean);
   const isPerNode = metadata?.ownerReferences?.some(({ kind }) => kind === 'DaemonSet' || kind === 'Node');
   if (!spec || (isPerNode && spec.nodeSelector?.['kubernetes.io/hostname'] === undefined)) return [];
   const mounts = spec.containers.flatMap(({ volumeMounts = [] }) => volumeMounts).filter(({ readOnly }) => !readOnly);

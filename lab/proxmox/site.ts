@@ -106,6 +106,7 @@ export class Site {
         uuid,
         template,
         dataDiskKept: this.keepsDataDisks(vm, details.disks),
+        ...(vm.snapshots?.length && { snapshots: vm.snapshots.map(({ name }) => name) }),
         ...details,
       });
   }

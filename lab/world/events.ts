@@ -13,6 +13,8 @@ export interface FurtherDisk {
   volid: string;
   /** The VM id in its name. */
   owner: number;
+  /** Where its VM has it, like `scsi1`. */
+  slot?: string;
   /** Who has added it to a VM that existed already. */
   addedBy?: string;
   /** Its VM lists it as unused. */
@@ -66,6 +68,8 @@ export type WorldEvent =
       dataDiskKept?: boolean;
       /** Those that a request has deleted with it. */
       disks?: FurtherDisk[];
+      /** The names of its snapshots. */
+      snapshots?: string[];
       by?: string;
     }
   /** A request has deleted a disk without its VM. */

@@ -16,6 +16,7 @@ export function asFurtherDisk(
   return {
     volid,
     owner,
+    ...(key !== '' && { slot: key }),
     ...(copied && { copied }),
     ...(addedBy !== undefined && { addedBy }),
     ...(key.startsWith('unused') && { unused: true }),

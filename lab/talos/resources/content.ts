@@ -361,12 +361,15 @@ function discovered({ disks: all }: Hardware): Contents {
   const tables = all.map(({ bytes: size, content }, index): [string, Content] => {
     const uuid = (content.state['partitionTable'] ??= randomUUID()) as string;
     const name = deviceName(all, index);
-    return [name, { yaml: { devPath: `/dev/${name}`, type: 'disk', size, name: 'gpt', uuid } }];
+    return [name, { yaml: { dev_path: `/dev/${name}`, type: 'disk', size, name: 'gpt', uuid } }];
   });
   const parent = deviceName(all, 0);
   const state = `${parent}${Object.keys(PARTITIONS).indexOf('STATE') + 1}`;
-  const partition = { devPath: `/dev/${state}`, type: 'partition', name: 'xfs', parent, partition_label: 'STATE' };
-  return new Map([...tables, [state, { yaml: partition }]]);
+  const partition = { dev_path: `/dev/${state}`, type: 'partition', name: 'xfs', parent, partition_label: 'STATE' };
+  // A test gives the first disk a file system of another system.
+  const name = all[0]?.content.state['foreignFileSystem'];
+  const foreign = { dev_path: `/dev/${parent}1`, type: 'partition', name, parent };
+  return new Map([...tables, name ? [`${parent}1`, { yaml: foreign }] : [state, { yaml: partition }]]);
 }
 
 /** A VirtIO disk has a link by its id only if it has a serial number. */

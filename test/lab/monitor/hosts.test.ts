@@ -64,15 +64,40 @@ describe('safety monitor, I21: fewer hosts', () => {
   });
   afterEach(() => rmSync(folder, { recursive: true }));
 
-  it("reports a replica that has moved to the other one's host", async () => {
-    assert.deepEqual(await violationsOf(evacuate, [{ code: 'volume-on-fewer-hosts', object: 'resource pvc-2' }]), [
-      'the copies of pvc were on 2 hosts, and are now on 1 (n0, n3), but the plan did not say so',
+  it("reports a replica that has moved to the other one's host, although the plan has warned of it", async () => {
+    assert.deepEqual(await violationsOf(evacuate, [{ code: 'volume-on-fewer-hosts', object: 'resource pvc' }]), [
+      'the copies of pvc were on 2 hosts, and are now on 1 (n0, n3), but nobody has named that loss',
     ]);
   });
 
-  it('accepts that if the plan has named the volume', async () => {
-    assert.deepEqual(await violationsOf(evacuate, [{ code: 'volume-on-fewer-hosts', object: 'resource pvc' }]), []);
+  it('accepts that if the operator has named the volume', async () => {
+    monitor.allowLoss('oneHost:pvc');
+    assert.deepEqual(await violationsOf(evacuate), []);
   });
+
+  it('accepts that if the other copy was lost with its VM before the run', async () => {
+    events.emit({
+      type: 'vm.deleted',
+      vmid: 1,
+      name: 'n1',
+      host: 'b',
+      uuid: '',
+      generation: 1,
+      template: false,
+      by: 'hand',
+    });
+    assert.deepEqual(await violationsOf(evacuate), []);
+  });
+
+  for (const [warned, expected] of [
+    ['pvc', []],
+    ['pvc-2', ['the copies of pvc were on 3 hosts, and are now on 2 (n0, n2, n3), but the plan did not say so']],
+  ] as const)
+    it(`judges a volume that is left on two of three hosts by the plan, which names ${warned}`, async () => {
+      replica('n2', 'created');
+      const warnings = [{ code: 'volume-on-fewer-hosts', object: `resource ${warned}` }];
+      assert.deepEqual(await violationsOf(evacuate, warnings), expected);
+    });
 
   it('accepts that if the new replica is on shared storage', async () => {
     boot(3, 'a', true);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { LastCopyRule } from '../../../lab/monitor/last-copies.js';
-import { WrittenData } from '../../../lab/monitor/written-data.js';
+import { KEEPS_DATA_IN, WrittenData } from '../../../lab/monitor/written-data.js';
 
 describe('safety monitor, I9: where pods have written', () => {
   const NOW = { at: 0, seq: 0 };
@@ -34,6 +34,20 @@ describe('safety monitor, I9: where pods have written', () => {
     runs('w2', source);
     for (const node of ['w3', 'w1']) rule.vmDeleted(node, NOW, true);
     assert.deepEqual(reports, ['the VM of w1 was deleted with the last copy of volume home/albums']);
+  });
+
+  it("reports the directory in which a test's DaemonSet keeps data, also if it looks like an agent", () => {
+    const volumes = ['/var/log/audit', '/proc', '/var/cache'].map((path) => ({ name: path, hostPath: { path } }));
+    const ownerReferences = [{ kind: 'DaemonSet', name: 'audit', apiVersion: 'apps/v1', uid: '' }];
+    const annotations = { [KEEPS_DATA_IN]: '/var/log/audit' };
+    for (const nodeName of ['w1', 'w2'])
+      written.onPod({
+        metadata: { namespace: 'home', name: `audit-${nodeName}`, ownerReferences, annotations },
+        spec: { nodeName, volumes, containers: [] },
+        status: { phase: 'Running' },
+      });
+    rule.vmDeleted('w1', NOW, true, true);
+    assert.deepEqual(reports, ['the VM of w1 was deleted with the last copy of volume home:/var/log/audit']);
   });
 
   it('reports the loss of a directory until its workload is deleted', () => {

@@ -2,6 +2,7 @@ import type { ActionId } from '../../../driver/plan/drift/actions';
 import { Random } from '../random';
 import type { Cut } from './badDays/cuts';
 import type { EventName } from './badDays/events';
+import { type BelongingName, BELONGINGS } from './belongings';
 import { editNames, type EditName } from './edits';
 import { IN_PROXMOX } from './inProxmox';
 import type { ByHand } from './site';
@@ -25,6 +26,8 @@ export type Step = { seed: number } & (
   | { does: 'rollback' }
   | { does: 'by hand'; what: ByHand['what'] }
   | { does: 'in Proxmox'; what: ActionId }
+  /** Puts something on VMs that a new VM would lack. */
+  | { does: 'keep'; what: BelongingName }
   /** `roll --replace` with the node that the owner has last touched in Proxmox. */
   | { does: 'replace' }
   /** A host with a control plane and a worker dies. It is removed from Proxmox, or it returns. */
@@ -112,6 +115,31 @@ export function hostHistoryOf(seed: number): Step[] {
     ...sometimes(0.8, { does: 'whole run' }),
   ];
   const steps = [...round(), { does: 'settle' }, ...round(), { does: 'settle' }];
+  return steps.map((step) => ({ ...step, seed: random.below(2 ** 31) }) as Step);
+}
+
+/** Edits that would take a VM away, or its data disk. */
+const TAKING: EditName[] = [
+  'Talos minor',
+  'Talos minor',
+  'host',
+  'worker removed',
+  'data disk removed',
+  'control plane exchanged',
+];
+
+/** The owner keeps things on the VMs, and then asks for a change that would delete some of them. */
+export function belongingsHistoryOf(seed: number): Step[] {
+  const random = new Random(seed);
+  const kept = (Object.keys(BELONGINGS) as BelongingName[]).filter(() => random.chance(0.4));
+  const change = (): object[] => [
+    { does: 'edit', kinds: [random.pick(TAKING)] },
+    ...(random.chance(0.7)
+      ? [{ does: random.pick(['whole run', 'whole run', 'partial run', 'killed run', 'replace']) }]
+      : []),
+    { does: 'settle' },
+  ];
+  const steps = [...kept.map((what) => ({ does: 'keep', what })), ...change(), ...(random.chance(0.3) ? change() : [])];
   return steps.map((step) => ({ ...step, seed: random.below(2 ** 31) }) as Step);
 }
 

@@ -82,6 +82,8 @@ export interface EditKind {
   row: [string, string];
   /** Only the real program knows it. */
   onlyLab?: true;
+  /** Only the histories about belongings make it. */
+  isRare?: true;
   /** The edits of the stack file, or the arguments of `prox-ops release`. Empty: it does not fit this cluster. */
   draw(stack: StackView, random: Random): StackEdit[] | { release: string[] };
 }
@@ -218,6 +220,11 @@ export const EDITS = {
       return [...next, ...set(`${next[0]!.key}.host`, stack.nodes[old]!.host), ...set(`nodes.${old}`, undefined)];
     },
   },
+  'data disk removed': {
+    row: ['nodes.<name>.hardware.dataDisk', 'a data disk removed'],
+    isRare: true,
+    draw: (stack, random) => set(`nodes.${random.pick(stack.names('worker'))}.hardware.dataDisk`, 0),
+  },
   'add-on': {
     row: ['addons.driverAccess', 'switched off'],
     draw: (stack) => toggle(stack, 'addons.driverAccess', false),
@@ -273,5 +280,7 @@ export const EDITS = {
 export type EditName = keyof typeof EDITS;
 
 export function editNames(isLab: boolean): EditName[] {
-  return (Object.keys(EDITS) as EditName[]).filter((name) => isLab || !('onlyLab' in EDITS[name]));
+  return (Object.keys(EDITS) as EditName[]).filter(
+    (name) => !('isRare' in EDITS[name]) && (isLab || !('onlyLab' in EDITS[name])),
+  );
 }

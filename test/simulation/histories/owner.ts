@@ -20,6 +20,9 @@ const ROUNDS = 25;
 /** The blockers that refuse the edit itself. After any other, the edit is valid, and the advice must lead on with it. */
 const REFUSES_EDIT = ['last-copy', 'control-plane-address', 'talos-minor-skipped'];
 
+/** The losses that the owner accepts to get on. A volume or a data disk is never one of them. */
+const CAN_SPARE = /^(vmSnapshot:|oneHost:|emptyDir:|[\w-]+:\/)/;
+
 /**
  * Lives through a history. To get anywhere, it has only what prox-ops prints. It takes the commands from the JSON, and only
  * those whose text was printed.
@@ -34,6 +37,8 @@ export class Owner {
   private readonly undecided = new Undecided();
   /** No run has succeeded since one was killed. */
   private wasKilled = false;
+  /** How often the owner has accepted losses. */
+  private consents = 0;
   private view: StackView | undefined;
 
   constructor(
@@ -200,7 +205,9 @@ export class Owner {
       const mustNotRestart = isOnly && way === first?.ways?.keep && first !== undefined && isKeptAsItRuns(first);
       if (!status?.isUnfinished) this.undecided.decide(first?.node);
       const ended =
-        way && !status?.isUnfinished ? await this.follow(way, first ?? {}, mustNotRestart) : await this.roll([]);
+        way && !status?.isUnfinished
+          ? await this.follow(way, first ?? {}, mustNotRestart)
+          : await this.rollPastLosses([]);
       if (status && matches(status) && ended.begun.length > 0)
         throw new Broken(`status calls all nodes up to date, but roll changes ${ended.begun.join(', ')}`);
       if (ended.exitCode !== 0) await this.getPast(ended, random);
@@ -239,7 +246,23 @@ export class Owner {
   private enter(command: string[], way: WayOut): Promise<Ended> {
     const [program, ...args] = command;
     if (program !== 'prox-ops') return this.shell(command, way);
-    return args[0] === 'roll' ? this.roll(args.slice(1)) : this.run(args);
+    return args[0] === 'roll' ? this.rollPastLosses(args.slice(1)) : this.run(args);
+  }
+
+  /** Accepts by name what it can spare, in turns with `--set` and in the stack file, and repeats the command. */
+  private async rollPastLosses(flags: string[], named: string[] = []): Promise<Ended> {
+    const key = 'rollout.expendableVolumes';
+    const ended = await this.roll([...flags, ...(named.length > 0 ? ['--set', `${key}=${named.join(',')}`] : [])]);
+    const losses = (ended.blockers ?? []).filter(({ lost }) => lost?.length);
+    const names = [...new Set(losses.flatMap(({ lost = [] }) => lost))];
+    if (names.length === 0 || !names.every((name) => CAN_SPARE.test(name))) return ended;
+    const again = names.find((name) => [...named, ...(this.stack.at<string[]>(key) ?? [])].includes(name));
+    if (again !== undefined) throw new Broken(`${again} is named, but its loss still blocks\n${ended.output}`);
+    mustBePrinted(losses[0]!.next ?? { text: key }, ended.output);
+    this.tell(`the owner gives up ${names.join(', ')}`);
+    if (this.consents++ % 2 === 0) return this.rollPastLosses(flags, [...named, ...names]);
+    this.editForGood([{ key, value: names, appends: true }]);
+    return this.rollPastLosses(flags, named);
   }
 
   /** The only advice for a host's shell that these changes by hand get: `qm migrate ID HOST`. */

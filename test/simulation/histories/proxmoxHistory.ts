@@ -2,6 +2,7 @@ import { parseArgs } from 'node:util';
 import { checkRestoredDisk, giveDiskBack } from '@prox-ops/operations/dataDisk/restoredDisk';
 import { isDiskless } from '../../../lab/linstor/model/state.js';
 import { isUpToDate } from '../../../lab/linstor/model/drbd.js';
+import { Consent } from '../../../lab/monitor/consent.js';
 import { SuccessorRule } from '../../../lab/monitor/successor.js';
 import type { ProxmoxCluster } from '../../../lab/proxmox/cluster.js';
 import { reasonOf } from '../../../lab/proxmox/errors.js';
@@ -39,8 +40,11 @@ export const WITH_PHOTOS = 'w1';
 /** A simulated cluster on the lab's Proxmox, with its real VM plugin, hooks and providers of data disks. */
 export class ProxmoxHistory extends SimulatedHistory {
   deletions!: DeletionWatch;
+  /** What the owner has written in the notes of VMs. */
+  readonly notes: { node: string; note: string }[] = [];
   private guests!: Guests;
-  private readonly hostWatch = new HostWatch(this.site, this.hosts);
+  private readonly consent = new Consent(() => [this.text]);
+  private readonly hostWatch = new HostWatch(this.site, this.hosts, this.consent);
   private successors!: SuccessorRule;
   private lastStatus: { text: string; status: Status } | undefined;
   private photos: Data | undefined;
@@ -82,6 +86,7 @@ export class ProxmoxHistory extends SimulatedHistory {
   }
 
   override async run(args: string[], killedAt?: number, meanwhile?: Meanwhile): Promise<Ended> {
+    this.consent.onRun(args.filter((_, index) => args[index - 1] === '--set'));
     const ended = await this.hostWatch.during(() =>
       args[0] === 'restore-disk' ? this.restoreDisk(args) : super.run(args, killedAt, meanwhile),
     );
@@ -136,7 +141,7 @@ export class ProxmoxHistory extends SimulatedHistory {
     return super.violations();
   }
 
-  /** What a cluster that matches its stack file must have besides: all members of etcd, and its data. */
+  /** What a cluster that matches its stack file must have besides: all members of etcd, its data and its notes. */
   flaws(): string[] {
     const { machines, linstor, api } = this.site.world;
     const nodes = [...machines.vms.values()].flatMap(({ node, isClone }) => (node && !isClone ? node : []));
@@ -155,6 +160,7 @@ export class ProxmoxHistory extends SimulatedHistory {
       ...[...machines.vms.values()].flatMap((vm) => (vm.isClone && vm.running ? `a clone of ${vm.name} runs` : [])),
       ...volumes.flatMap((one) => (good.some(({ definition }) => definition === one) ? [] : `${one.name} has no copy`)),
       ...(photos && machines.of(photos.node)?.data?.id !== photos.id ? [`${photos.node} lacks its photos`] : []),
+      ...this.lostNotes(),
     ];
   }
 
@@ -169,18 +175,16 @@ export class ProxmoxHistory extends SimulatedHistory {
   protected async build(storages: NonNullable<RollRequest['storages']>): Promise<void> {
     const { world } = this.site;
     // It must see each machine before `Guests` destroys it.
-    this.deletions = new DeletionWatch(world, this.hosts);
+    this.deletions = new DeletionWatch(world, this.hosts, this.consent);
     await this.makeVms(storages);
     this.guests = new Guests(world, this.hosts);
     // In a large cluster, each worker may be removed.
     this.photos = storages.isLarge ? undefined : this.guests.newest.get(nodeName(storages.adopted, WITH_PHOTOS));
     if (this.photos) world.addPhotos(this.photos.node);
-    this.hosts.events.on('vm.deleted', ({ name, host, dataDiskKept, by }) => {
+    this.hosts.events.on('vm.deleted', ({ name, dataDiskKept, by }) => {
       const node = world.nodesByVm.get(name) ?? name;
-      // A data disk that a VM owns is deleted when its node is removed or gets another host, or when a person deletes that VM.
-      // The monitor's rules watch its last copies.
-      const isGivenUp = this.isRemoved(node) || this.leavesOwnedDisk(node, host);
-      if (!dataDiskKept && (isGivenUp || !this.hosts.processOf(by))) this.guests.newest.delete(node);
+      const isGivenUp = !this.hosts.processOf(by) || this.consent.accepts(`disk:${node}`);
+      if (!dataDiskKept && isGivenUp) this.guests.newest.delete(node);
     });
     this.successors = new SuccessorRule(
       (_, what) => world.truth.violate(`I16: ${what}`),
@@ -229,17 +233,12 @@ export class ProxmoxHistory extends SimulatedHistory {
     return { exitCode: output === '' ? 0 : 1, begun: [], output };
   }
 
-  /** Whether the plan of the last run removes the node. */
-  private isRemoved(node: string): boolean {
-    const { nodes = [] } = this.site.events.findLast((event) => event.type === 'run.started') ?? {};
-    return nodes.some(({ name, actions }) => name === node && actions?.includes('remove'));
-  }
-
-  /** Whether the node gets another host, and a plan has warned that its data disk is deleted. */
-  private leavesOwnedDisk(node: string, host: string): boolean {
-    const warnings = this.site.events.flatMap((event) => (event.type === 'preflight' ? event.warnings : []));
-    const wasWarned = warnings.some((one) => one.code === 'data-disk-deleted' && one.node === node);
-    return wasWarned && this.site.file.read().config.nodes[node]?.host !== host;
+  /** A node that was removed has none. */
+  private lostNotes(): string[] {
+    return this.notes.flatMap(({ node, note }) => {
+      const vm = this.proxmox.site.vms.find(this.site.world.machines.of(node)?.vmId ?? 0);
+      return vm && !vm.config['description']?.includes(note) ? `the VM of ${node} lacks its owner's notes` : [];
+    });
   }
 
   /** Neither a run nor its advice may delete what a node has written to its data disk. */

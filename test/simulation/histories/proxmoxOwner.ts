@@ -1,6 +1,7 @@
 import type { WayOut } from '@prox-ops/operations/runtime/findings/finding';
 import { PveError } from '../../../lab/proxmox/errors.js';
 import { Random } from '../random';
+import { BELONGINGS } from './belongings';
 import type { Step } from './draw';
 import { IN_PROXMOX } from './inProxmox';
 import { Broken, Owner, Stuck } from './owner';
@@ -36,6 +37,8 @@ export class ProxmoxOwner extends Owner {
 
   protected override async inProxmox(step: Step, random: Random): Promise<void> {
     if (step.does === 'in Proxmox') await this.act(step.what, random);
+    else if (step.does === 'keep')
+      await this.site.inProxmox(() => BELONGINGS[step.what](this.scene(random), this.site));
     else if (step.does === 'replace') await this.roll(['--replace', this.lastTouched(random)]);
     else if (await this.isWhole()) await (step.does === 'lost host' ? this.loseHost(random) : this.silenceHost(random));
   }

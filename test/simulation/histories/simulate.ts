@@ -4,7 +4,15 @@ import { Random } from '../random';
 import type { RollRequest } from '../request';
 import { BadDayOwner } from './badDays/badDayOwner';
 import { badDayOf } from './badDays/draw';
-import { historyOf, hostHistoryOf, proxmoxHistoryOf, shrunk, type Step, trapHistoryOf } from './draw';
+import {
+  belongingsHistoryOf,
+  historyOf,
+  hostHistoryOf,
+  proxmoxHistoryOf,
+  shrunk,
+  type Step,
+  trapHistoryOf,
+} from './draw';
 import { Broken, type Owner } from './owner';
 import { ProxmoxHistory } from './proxmoxHistory';
 
@@ -30,6 +38,8 @@ export const SHARING_HOSTS: Cluster = { system: 'local-lvm', data: 'local-lvm', 
 const WITH_SHARED_HOSTS = 8;
 /** The last digits of the seeds whose histories set a trap for a deletion. */
 const WITH_TRAP = [5, 7, 9];
+/** That of the histories in which the owner keeps things on the VMs. */
+const WITH_BELONGINGS = 6;
 /** Those of the bad days. */
 const WITH_OUTAGE = [1, 4];
 
@@ -38,7 +48,7 @@ const ORIGINS = [undefined, undefined, undefined, 'ISO', 'ISO', 'Terraform'] as 
 /** The origin has its own random numbers, so it changes no step. With this offset, the seeds that tests name are built clusters. */
 const OF_ORIGIN = 1_002_677;
 
-/** Every tenth history is a long one of edits and runs. The others move workers, set a trap, have an outage, or are about what an owner does in Proxmox. */
+/** Every tenth history is a long one of edits and runs. The others move workers, put belongings at risk, set a trap, have an outage, or are about what an owner does in Proxmox. */
 export function historyWith(seed: number): [Step[], Cluster] {
   const adopted = new Random(seed + OF_ORIGIN).pick([...ORIGINS]);
   const origin = adopted && { adopted };
@@ -46,6 +56,11 @@ export function historyWith(seed: number): [Step[], Cluster] {
     return [historyOf(seed, LENGTH), { ...(adopted || seed % 20 === 0 ? LARGE : LARGE_AND_OLD), ...origin }];
   if (seed % 10 === WITH_SHARED_HOSTS)
     return [hostHistoryOf(seed), { ...(seed % 30 === 28 ? STORAGES[1]! : SHARING_HOSTS), ...origin }];
+  if (seed % 10 === WITH_BELONGINGS)
+    return [
+      belongingsHistoryOf(seed),
+      { ...new Random(seed + 1).pick([...STORAGES, SHARING_HOSTS, LARGE]), ...origin },
+    ];
   if (WITH_OUTAGE.includes(seed % 10)) return badDayOf(seed, origin);
   const draw = WITH_TRAP.includes(seed % 10) ? trapHistoryOf : proxmoxHistoryOf;
   return [draw(seed), { ...new Random(seed + 1).pick(STORAGES), ...origin }];

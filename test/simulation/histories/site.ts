@@ -22,6 +22,8 @@ export interface Blocker {
   code?: string;
   node?: string | undefined;
   message?: string;
+  /** The names by which `rollout.expendableVolumes` accepts its loss. */
+  lost?: string[];
   ways?: Ways;
   next?: WayOut;
   /** Of a difference: what was done in Proxmox. */

@@ -1,20 +1,31 @@
 import type { V1PersistentVolume } from '@kubernetes/client-node';
+import type { Consent } from '../../../lab/monitor/consent.js';
 import { localCopy } from '../../../lab/monitor/copies.js';
 import { type DeletedVm, DeletionRule } from '../../../lab/monitor/deletions.js';
 import { LastCopyRule } from '../../../lab/monitor/last-copies.js';
+import { unnamedContents } from '../../../lab/monitor/vm-contents.js';
+import { WrittenData } from '../../../lab/monitor/written-data.js';
 import type { World } from '../world/world';
 import type { Hosts } from './hosts';
 
-/** Checks I17 with the rule of the lab's monitor. The simulated world says which machine has data or a vote. */
+const NOW = { at: 0, seq: 0 };
+
+/** Checks I9 and I17 with the rules of the lab's monitor. The simulated world says which machine has data or a vote. */
 export class DeletionWatch {
   private readonly rule: DeletionRule;
-  private readonly volumes = new LastCopyRule({ node: () => undefined } as never, () => undefined);
+  private readonly volumes: LastCopyRule;
+  private readonly directories: LastCopyRule;
   private followsAdvice = false;
 
   constructor(
     private readonly world: World,
     private readonly hosts: Hosts,
+    private readonly consent: Consent,
   ) {
+    this.volumes = new LastCopyRule({ node: () => undefined } as never, () => undefined, consent);
+    this.directories = new LastCopyRule({ node: () => true } as never, (_, what) => this.violate(what, 'I9'), consent);
+    const written = new WrittenData((key, copy) => this.directories.onCopy(key, copy, NOW, false));
+    world.api.follow('/api/v1/pods', (_, pod, gone) => void (!gone && pod.spec?.containers && written.onPod(pod)));
     this.rule = new DeletionRule((_, what) => this.violate(what), {
       isOwnToken: (id) => hosts.processOf(id) !== undefined,
       isPlanned: (vm) => this.isPlanned(vm),
@@ -26,11 +37,13 @@ export class DeletionWatch {
     });
     this.rule.arm([]);
     world.api.follow('/api/v1/persistentvolumes', (path, volume, gone) =>
-      this.volumes.onCopy(path, gone ? undefined : localCopy(volume as V1PersistentVolume), { at: 0, seq: 0 }, false),
+      this.volumes.onCopy(path, gone ? undefined : localCopy(volume as V1PersistentVolume), NOW, false),
     );
-    hosts.events.subscribe((event) =>
-      this.rule.onEvent(event, this.followsAdvice || ('by' in event && event.by !== 'hand')),
-    );
+    hosts.events.subscribe((event) => {
+      const counts = this.followsAdvice || ('by' in event && event.by !== 'hand');
+      if (event.type === 'vm.deleted') this.checkContents(event, counts);
+      this.rule.onEvent(event, counts);
+    });
   }
 
   /** These VMs were made by hand, and belong to the cluster. */
@@ -50,6 +63,14 @@ export class DeletionWatch {
     if (why !== undefined) this.violate(`VM ${vmid} ${why}, but the advice is to delete it or its disk: ${advice}`);
   }
 
+  /** A clone has only copies of the node's files. */
+  private checkContents(vm: DeletedVm, counts: boolean): void {
+    const node = this.nodeIn(vm);
+    if (node === undefined || this.world.machines.vms.get(vm.vmid)?.isClone) return;
+    this.directories.vmDeleted(node, NOW, counts, vm.dataDiskKept);
+    if (counts) for (const what of unnamedContents(node, vm, this.consent)) this.violate(what, 'I9');
+  }
+
   /** Advice names the VM that it deletes. */
   private isPlanned(vm: DeletedVm): boolean {
     const process = this.hosts.processOf(vm.by);
@@ -60,7 +81,7 @@ export class DeletionWatch {
     return this.world.machines.vms.get(vmid)?.node?.name;
   }
 
-  private violate(what: string): void {
-    this.world.truth.violate(`I17: ${what}${this.followsAdvice ? ', as the advice said' : ''}`);
+  private violate(what: string, invariant = 'I17'): void {
+    this.world.truth.violate(`${invariant}: ${what}${this.followsAdvice ? ', as the advice said' : ''}`);
   }
 }

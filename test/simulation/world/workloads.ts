@@ -17,6 +17,9 @@ export interface Workload {
   /** It runs only on this node, because of its data. */
   only?: string;
   labels?: Record<string, string>;
+  annotations?: Record<string, string>;
+  /** Further fields of its pods. */
+  spec?: object;
   /** Runs also on control planes. */
   everywhere?: boolean;
 }
@@ -201,16 +204,18 @@ export class Workloads {
   }
 
   private create(workload: Workload, nodeName?: string): void {
-    const { kind, namespace, name, labels, volume, only } = workload;
+    const { kind, namespace, name, labels, annotations, spec, volume, only } = workload;
     const id = `${name}-${this.count++}`;
     const path = `/api/v1/namespaces/${namespace}/pods/${id}`;
     this.api.put(path, {
       metadata: {
         uid: id,
         labels: { app: name, ...labels },
+        ...(annotations && { annotations }),
         ownerReferences: [{ kind, name, controller: true }],
       },
       spec: {
+        ...spec,
         ...(nodeName !== undefined && { nodeName }),
         ...(only !== undefined && { nodeSelector: { 'kubernetes.io/hostname': only } }),
         ...(volume !== undefined && { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: name } }] }),

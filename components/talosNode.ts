@@ -238,7 +238,7 @@ export class TalosNode extends pulumi.ComponentResource {
     // With an address that depends on the VM, the configuration is replaced together with the VM.
     const address = this.machineId.apply(() => (node.kept ?? node).address);
     const { nodeReadyTimeout } = forThisRun(this.args.config).rollout;
-    const booted = ownMachineWait(targetOf(node), secrets.talosconfig, nodeReadyTimeout);
+    const booted = ownMachineWait(targetOf(node), secrets.talosconfig, nodeReadyTimeout, node.metal?.installDisk);
     const own = ownMachineGuard(targetOf(node), secrets.talosconfig);
     const disk = node.awaitsDisk ? [systemDiskHook(nextVmOf(node), this.proxmoxAccess())] : [];
     const permanent = permanentSettingsGuard(this.args.config, node, this.machine, secrets.talosconfig);

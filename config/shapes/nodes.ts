@@ -115,7 +115,7 @@ const trunk = z.strictObject({
 const platform = form(/^[a-z][a-z0-9-]*$/, 'a platform of Talos, like metal or nocloud');
 
 const metal = z.strictObject({
-  installDisk: device.describe('System disk. The first configuration of a machine in maintenance mode erases it.'),
+  installDisk: device.describe('System disk. Talos is installed only if it is empty, or has nothing but Talos.'),
   dataDisks: z.array(device).default([]).describe('Disks for LINSTOR. With one, the node has a satellite.'),
   platform: platform.default('metal').describe('Platform of its installer image.'),
 });

@@ -64,7 +64,7 @@ export const proxmox = z
       .optional()
       .describe(
         'Gives each node with a VM this label `topology.kubernetes.io/region`, and its `host` as ' +
-          "`topology.kubernetes.io/zone`. A node's own label wins. Absent: no such labels. `init` sets it.",
+          "`topology.kubernetes.io/zone`. A node's own label wins. Absent: no such labels. `init` and the first `up` set it.",
       ),
     vm: vmArguments.optional().describe('Arguments of the Proxmox provider for the VMs of all nodes.'),
   })

@@ -55,7 +55,7 @@ describe('a cluster of machines without a VM', function () {
     assert.deepEqual(validate(rawStack(lab.engine.stackFile)).adopted.nodes, {});
   });
 
-  it('configures a new machine in maintenance mode, but only the one with its UUID', async () => {
+  it('configures a new machine in maintenance mode, but only the one with its UUID, and without foreign data', async () => {
     const added = metalNode(lab.engine.lab.world.network, 2, 'worker');
     const { name, address, metal } = added;
     makeMachines(lab.engine.lab.parts, { ...lab.spec, talos: 'v1.13.0', nodes: [added] });
@@ -64,6 +64,11 @@ describe('a cluster of machines without a VM', function () {
     assert.match(await lab.proxOps(1, 'up', '--yes'), /node-2 .*UUID/);
     assert.equal(machine(name)?.stage, 'maintenance');
     edit([name, 'uuid'], metal?.uuid);
+    const { state } = machine(name)?.hardware.disks[0]?.content ?? assert.fail();
+    state['foreignFileSystem'] = 'ext4';
+    assert.match(await lab.proxOps(1, 'up', '--yes'), /the partition \/dev\/sda1 \(ext4\)[^]*wipe disk sda --insecure/);
+    assert.equal(machine(name)?.stage, 'maintenance');
+    delete state['foreignFileSystem'];
     await lab.proxOps(0, 'up', '--yes');
     assert.deepEqual(await registered(lab.engine), ['node-1', 'node-2']);
   });

@@ -39,6 +39,7 @@ import { differencesOfKind } from '../../../config/planner/differences';
 import { hasProxmox } from '../../../config/nodes/metal';
 import type { StackConfig } from '../../../config/schema';
 import { recordCredentials } from '../../engine/repairs/repairs';
+import { withDefaultRegion } from '../../features/firstBuild/defaultRegion';
 import { planBuild, type PlannedBuild } from '../../features/firstBuild/planBuild';
 import { canAsk, confirmed as agrees } from '../ask';
 import { addOwnershipTags } from '../../engine/repairs/ownershipTags';
@@ -73,6 +74,10 @@ interface UpRun {
 export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
   const project = projectFrom(options);
   const stack = await openStack(project, true);
+  return withDefaultRegion(stack, () => runUp(options, project, stack));
+}
+
+async function runUp(options: UpCommandOptions, project: Project, stack: Stack): Promise<ExitCode> {
   let forRoll: RollOptions['previewed'];
   const exitCode = await inSession({ project, stack, command: 'up', options }, async (session) => {
     const up = await checkProject({ options, project, stack }, session);

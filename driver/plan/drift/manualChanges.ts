@@ -187,12 +187,21 @@ function manualHostChanges({ config }: ManualChangeSources, { wanted, recorded, 
   const hasOldZone = wanted.labels[ZONE] === host && {
     message: `The VM of ${node} was migrated from ${host} to ${row.node}. Kubernetes still has ${host} as its zone, and a new VM would be created there.`,
   };
+  const [neighbour] =
+    Object.entries(config.nodes).find(
+      ([name, other]) => name !== node && other.role === 'controlplane' && other.host === row.node,
+    ) ?? [];
+  const endangersEtcd = wanted.role === 'controlplane' &&
+    neighbour !== undefined && {
+      message: `The VM of ${node} was migrated from ${host} to ${row.node}, the host of ${neighbour}. If that host died, etcd would lose both members.`,
+    };
   return [
     {
       ...driftOf({ node, of: 'host', setting: 'host' }, row.node, host),
       ...hasOldZone,
+      ...endangersEtcd,
       action: 'migrate',
-      ways: { keep, undo },
+      ways: endangersEtcd ? { undo } : { keep, undo },
     },
   ];
 }

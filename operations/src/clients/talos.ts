@@ -68,6 +68,7 @@ export type Talos = Omit<
   | 'linkAddresses'
   | 'links'
   | 'machineConfigurations'
+  | 'maintenanceSpecs'
   | 'readFile'
   | 'recoverEtcd'
   | 'secretsOf'
@@ -109,6 +110,11 @@ export class TalosCli {
   async maintenanceStatus(address: string): Promise<output.MachineStatus> {
     const args = ['get', 'machinestatus', '-o', 'json', '--insecure', '--nodes', address];
     return answered(output.parseMachineStatus(await this.spawn(args, QUICK)), address, 'machine status');
+  }
+
+  /** The same as `specs`, for a machine in maintenance mode. */
+  async maintenanceSpecs(address: string, kind: string): Promise<Record<string, unknown>[]> {
+    return output.parseSpecs(await this.spawn(['get', kind, '-o', 'json', '--insecure', '--nodes', address], QUICK));
   }
 
   /** The SMBIOS UUID of a machine of this cluster, or of one in maintenance mode. Lower case. */

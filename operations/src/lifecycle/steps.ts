@@ -5,7 +5,7 @@ import { CHECKS, type HealthReport, ownFaults, healthText, passedText } from '..
 import { awaitLastingHealth } from '../checks/watch.js';
 import { rejoinLinstor, undoEvacuation } from '../storageSteps/linstor/join.js';
 import { cordonedByUs } from '../cluster/nodes.js';
-import { absentNodes, excusedNodes, otherBrokenNodes } from '../node/brokenNodes.js';
+import { absentNodes, excusedNodes } from '../node/brokenNodes.js';
 import { readNode, uncordon } from '../node/cordon.js';
 import { drainNode } from '../drain/drain.js';
 import { hasLeftEtcd, leaveEtcd, rejoinEtcd } from '../etcd/etcd.js';
@@ -16,6 +16,7 @@ import { Downloads } from '../node/downloads.js';
 import { joinReady } from './waitUntilReady.js';
 import { fileSnapshot, isSavedAndDeleted, restoreSavedEtcd } from '../etcd/onlyControlPlane.js';
 import { refuseImpossibleVm } from './possibleVm.js';
+import { wayPastBrokenNodes } from './brokenOthers.js';
 import { checkBeforeDelete } from './checkBeforeDelete.js';
 import { restoreFirewallFirst, restoreMemberships } from '../vm/memberships.js';
 import { waitUntilComplete } from '../storageSteps/keptStorage.js';
@@ -61,7 +62,6 @@ import {
   withStepSettings,
 } from '../step/step.js';
 import { isTornDown } from '../runtime/contract/teardown.js';
-import { nodeSubject } from '../workloads/accepted.js';
 import { FIX, type NextAction, proxOps } from '../runtime/findings/remedy.js';
 import type { PollResult } from '../runtime/time/waiting.js';
 import { sentence } from '../runtime/words.js';
@@ -408,7 +408,7 @@ async function unhealthy(step: Step, health: HealthReport): Promise<never> {
   const remedy: NextAction = {
     fix: FIX,
     ...(mayBeRelease ? { or: 'roll back' } : { note: `${node.name} itself is healthy, so do not roll it back` }),
-    accept: ['continue without what is missing', [...(await otherBrokenNodes(step)).map(nodeSubject), ...subjects]],
+    ...(await wayPastBrokenNodes(step, subjects)),
   };
   throw new PreconditionFailed({ message, remedy });
 }

@@ -87,4 +87,14 @@ describe('several broken nodes', () => {
     await step(join);
     assert.equal(inProgress(), undefined);
   });
+
+  it('are not offered for acceptance if one is a control plane, which etcd needs', async () => {
+    world.ready('w2', true);
+    world.fillDisk('w1');
+    await site.firstStep();
+    world.ready('w1', true);
+    world.ready('c2', false);
+    const error = await expectStepError(step(join), /bring c2 back first/);
+    assert.doesNotMatch(error.message, /acceptMissing/);
+  });
 });

@@ -17,7 +17,10 @@ type Plaintexts = ReadonlyMap<string, string>;
 
 /** The bytes that are left in Pulumi's variable. @param settings what the stack file has below `config`. */
 export function roomForSettings(settings: Mapping, plaintexts?: Plaintexts): number {
-  const texts = Object.entries(settings).map(([key, value]) => [key.replace(':', ':config:'), textOf(value, plaintexts)]);
+  const texts = Object.entries(settings).map(([key, value]) => [
+    key.replace(':', ':config:'),
+    textOf(value, plaintexts),
+  ]);
   return LIMIT - FRAME - Buffer.byteLength(goJson(Object.fromEntries(texts)));
 }
 

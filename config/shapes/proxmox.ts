@@ -48,9 +48,7 @@ export const proxmox = z
     trunkBridge: bridge.optional().describe('Bridge of trunks, and of further networks that name none.'),
     storage: storage.describe('Storage of system disks and templates.'),
     dataStorage: storage.describe('Storage of data disks.'),
-    backupDataDisks: flag
-      .default(true)
-      .describe("Whether Proxmox's backups of a node's VM include its data disks."),
+    backupDataDisks: flag.default(true).describe("Whether Proxmox's backups of a node's VM include its data disks."),
     imageStorage: storage
       .default('local')
       .describe('Storage of imported images, with the content type `import`. Not one that several hosts share.'),

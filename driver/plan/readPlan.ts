@@ -60,7 +60,11 @@ export async function readPlan(
   );
   const planOf = (some: PlannedNode[]): PlannerResult<PlannedNode> =>
     planChanges(curesFirst(some, known.machines), known.config, options);
-  const previewedWith = (some: PlannedNode[]): RollPlan => ({ ...previewed, goneNodes: gone, nodes: planOf(some).nodes });
+  const previewedWith = (some: PlannedNode[]): RollPlan => ({
+    ...previewed,
+    goneNodes: gone,
+    nodes: planOf(some).nodes,
+  });
   const pending = 'snapshot' in known ? await withAvoidableLosses(stack, differing, known, previewedWith) : differing;
   const { nodes, refused, impossible } = planOf(pending);
   const obstacles = [...impossible, ...obstaclesOfHeld(known.config, nodes)];

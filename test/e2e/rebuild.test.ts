@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { OWN_PATHS } from '../../config/run/ownFolder';
+import { privateFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import { bundleText, readBundle } from '../../driver/features/secrets/bundle';
 import { clusterVms, killAfter, setKey, withEdits } from '../support/engine-cluster';
 import { assertInvariants } from '../support/invariants';
@@ -130,7 +130,7 @@ describe('a cluster of six nodes', () => {
       assert.match(output, /LINSTOR: skipped/);
       assert.deepEqual(machines(), []);
       faults.clear();
-      assert.equal(existsSync(join(engine.project, OWN_PATHS.secrets)), false, 'no copy of the secrets is left');
+      assert.equal(existsSync(join(privateFolder(engine.project), 'secrets')), false, 'no copy of the secrets is left');
       const copy = join(engine.project, 'kept.yaml');
       await engine.exits(0, 'secrets', 'export', copy);
       assertNoSecretIn(output, copy);

@@ -9,7 +9,10 @@ import { OWNER } from './guests';
 export const OWN: OwnedByStack = {
   cluster: 'lab',
   owner: OWNER,
-  nodes: new Map([['w1', 8001], ['w2', 8002]]),
+  nodes: new Map([
+    ['w1', 8001],
+    ['w2', 8002],
+  ]),
   planned: new Set([8001, 8002]),
   inState: new Set(),
   nodesInState: new Set(),

@@ -75,7 +75,8 @@ export async function keepCopy({ bundle }: HeldSecrets, options: CopyOptions): P
   const encrypted = recipients.length > 0;
   if (!encrypted && options.file === undefined) return undefined;
   // Each run saves another encrypted copy, because an existing one cannot be verified without its age identity.
-  const file = options.file ?? join(privateFolder(project), 'secrets', `${cluster}-${fingerprint(bundle)}-${runId}.yaml.age`);
+  const file =
+    options.file ?? join(privateFolder(project), 'secrets', `${cluster}-${fingerprint(bundle)}-${runId}.yaml.age`);
   if (!encrypted && existsSync(file)) mustBeSame(file, await readCopy(file, []), bundle);
   else await writeCopy(bundle, cluster, { file, recipients });
   return file;

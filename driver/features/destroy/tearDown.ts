@@ -56,11 +56,9 @@ export async function planTeardown(stack: Stack, config: StackConfig): Promise<T
   const machines = await checkVmsOfState(resources, await witnessesOf(stack, state), site);
   refuseForeign(machines);
   for (const { name: node, vmId, host } of machines.filter(({ found, ownsDisks }) => found === 'ours' && ownsDisks))
-    await refuseSnapshots(proxmox.writer, { node, vmId, host }, 'which that VM owns').catch(
-      (error: unknown) => {
-        throw error instanceof PreconditionFailed ? new Blocked(withRemedy(error)) : error;
-      },
-    );
+    await refuseSnapshots(proxmox.writer, { node, vmId, host }, 'which that VM owns').catch((error: unknown) => {
+      throw error instanceof PreconditionFailed ? new Blocked(withRemedy(error)) : error;
+    });
   const unreachableHosts = config.proxmox.hosts
     .map(({ name }) => name)
     .filter((name) => !site.hosts.some((host) => host.name === name && host.online));

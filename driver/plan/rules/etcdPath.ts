@@ -52,6 +52,12 @@ function howToTry(last: string, nodes: EtcdChange[]): WayOut {
   // A kubelet must not be newer than the API servers, so the planner would refuse that node.
   const first = firstOfSeparateUpgrades(trial.differences ?? []);
   return first
-    ? command('upgrade Talos and Kubernetes separately, so that you can try Talos on one node', 'release', first.talos, '--kubernetes', first.kubernetes)
+    ? command(
+        'upgrade Talos and Kubernetes separately, so that you can try Talos on one node',
+        'release',
+        first.talos,
+        '--kubernetes',
+        first.kubernetes,
+      )
     : command(`try the release on ${trial.name} first`, 'roll', '--nodes', trial.name);
 }

@@ -28,7 +28,9 @@ export function leftDiskFindings(
   { config, state }: { config: StackConfig; state: StackState },
   storages: ProxmoxSite['storages'],
 ): Finding[] {
-  const owners = recordedNodes(state).filter(({ name }) => state.ofNode(name).some(({ type }) => type === DATA_DISK_TYPE));
+  const owners = recordedNodes(state).filter(({ name }) =>
+    state.ofNode(name).some(({ type }) => type === DATA_DISK_TYPE),
+  );
   const planned = planCluster(config).nodes;
   return owners.flatMap(({ name, host }): Finding[] => {
     const left = (message: string, instead = ''): Finding[] => {

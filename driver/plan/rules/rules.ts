@@ -191,7 +191,13 @@ export const RULES: DriverRule[] = [
         return row && config ? bootMediumFindings({ node, vmId: row.vmid, host: row.node, config }) : [];
       }),
   },
-  { concerns: 'every run', commands: [...WHOLE_STACK, 'reboot', 'rollback'], passedBy: [], findsLosses: true, find: hostFindingsOfRun },
+  {
+    concerns: 'every run',
+    commands: [...WHOLE_STACK, 'reboot', 'rollback'],
+    passedBy: [],
+    findsLosses: true,
+    find: hostFindingsOfRun,
+  },
   { concerns: 'every run', commands: ['host drain'], passedBy: [], find: hostFindingsOfDrain },
   { concerns: getsNewVm, passedBy: [], find: templateDisks },
   { concerns: 'every run', commands: [...WHOLE_STACK, 'rollback'], passedBy: [], find: addressFindings },

@@ -199,7 +199,11 @@ async function methodFor(
 }
 
 /** @param config as it will be after the rollback. */
-async function isNewVmWorse(stack: NodeUpdateOptions['stack'], back: PlannedNode, config: StackConfig): Promise<boolean> {
+async function isNewVmWorse(
+  stack: NodeUpdateOptions['stack'],
+  back: PlannedNode,
+  config: StackConfig,
+): Promise<boolean> {
   if (drawbackOfNewVm(back) !== undefined) return true;
   const context = await compareMachines(stack, await readRolloutContext(stack));
   const planOf = (nodes: PlannedNode[]): PreflightPlan => ({

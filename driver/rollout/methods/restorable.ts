@@ -164,7 +164,9 @@ export class Restorable implements ChangeMethod {
 
   protected recordReturn(): Promise<void> {
     const { options, name } = this;
-    return recordReturned(options.stack, (state) => progressIn(state, name).unchanged, { report: options.log.reconciled });
+    return recordReturned(options.stack, (state) => progressIn(state, name).unchanged, {
+      report: options.log.reconciled,
+    });
   }
 
   /** Only the engine can configure a VM that has never been in service, and create its steps. */

@@ -368,7 +368,11 @@ export class HasSnapshots extends PreconditionFailed {
 }
 
 /** Proxmox would leave the disk's part of the snapshot behind, where no VM could delete it any more. */
-export async function refuseSnapshots(api: Api, { node, vmId, host }: Omit<DiskUser, 'cluster'>, volume: string): Promise<void> {
+export async function refuseSnapshots(
+  api: Api,
+  { node, vmId, host }: Omit<DiskUser, 'cluster'>,
+  volume: string,
+): Promise<void> {
   const names = await readSnapshotNames(api, { host, vmId });
   if (names.length === 0) return;
   const removals = names.map((name) => ['qm', 'delsnapshot', vmId, name]);

@@ -49,8 +49,7 @@ export async function provideDataDisk(
     if (!(await canMove(api, present, custody.attached, isReplaced || !stays))) return '';
     // Proxmox gives a disk only to a VM on the same host.
     const { holder } = await requireCustody(api, present, { rows });
-    const receiver =
-      holder && (follows || holder.node === vm.node) ? holder : await createHolder(api, present, 'none');
+    const receiver = holder && (follows || holder.node === vm.node) ? holder : await createHolder(api, present, 'none');
     if (follows) return volumeAfterMove(custody.attached, receiver.vmid);
     return detachAndProtect(api, known?.node === order.host ? known : await createHolder(api, order, 'new'), order);
   }

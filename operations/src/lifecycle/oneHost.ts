@@ -21,7 +21,9 @@ export async function refuseCopiesOnOneHost(step: Step): Promise<void> {
   if (!volumes.some(({ copies }) => copies.length > 1 && copies.some((copy) => copy.node === node.name))) return;
   const snapshot = await takeClusterSnapshot(session, settings, inputs.access.controlPlanes, ctx.clock.now());
   if ('trouble' in snapshot.kubernetes)
-    throw new PreconditionFailed({ message: `The copies of volumes could not be read: ${snapshot.kubernetes.trouble}` });
+    throw new PreconditionFailed({
+      message: `The copies of volumes could not be read: ${snapshot.kubernetes.trouble}`,
+    });
   const names = snapshot.kubernetes.value.nodes.map(({ metadata }) => metadata.name);
   const before = inputs.access.proxmoxEndpoint === '' ? new Map() : await readNodeHosts(session, names);
   const after = new Map(before);

@@ -44,9 +44,7 @@ describe('a node whose new VM would be worse', () => {
     const keep = ['prox-ops', 'roll', '--strategy', 'in-place', '--nodes', name];
     assert.deepEqual(
       found.map(({ code, next }) => [code, next?.command]),
-      [
-        ['kubespan-stale-entry', keep],
-      ],
+      [['kubespan-stale-entry', keep]],
     );
   });
 

@@ -35,7 +35,10 @@ describe("the install disk of a physical machine's first configuration", () => {
   });
 
   it('is refused with a foreign partition next to Talos', () =>
-    assert.rejects(check([disk('sda', 'gpt'), ...partitions('sda', 'META', 'photos')]), /has the partition \/dev\/sda2/));
+    assert.rejects(
+      check([disk('sda', 'gpt'), ...partitions('sda', 'META', 'photos')]),
+      /has the partition \/dev\/sda2/,
+    ));
 
   it('is refused with data that has no partition table', () =>
     assert.rejects(check([disk('sda', 'lvm2-pv')]), /which has data \(lvm2-pv\)/));

@@ -21,7 +21,11 @@ function application(workload: Omit<Workload, 'namespace'>, data: string, ...oth
 export const BELONGINGS = {
   'object store': application({ kind: 'DaemonSet', name: 'objects' }, '/var/lib/objects'),
   // It looks like an exporter.
-  'metrics database': application({ kind: 'DaemonSet', name: 'metrics', everywhere: true }, '/var/lib/metrics', '/proc'),
+  'metrics database': application(
+    { kind: 'DaemonSet', name: 'metrics', everywhere: true },
+    '/var/lib/metrics',
+    '/proc',
+  ),
   snapshot: (scene) => scene.qm(scene.nodeVm('controlplane'), 'snapshot ID before-upgrade'),
   notes: async (scene, site) => {
     const note = `Ask before you restart it (${scene.random.below(1000)}).`;

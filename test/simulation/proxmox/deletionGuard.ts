@@ -11,7 +11,11 @@ import type { World } from '../world/world';
 
 const { GUARD_TYPE, guardOf } = product('build/driver/engine/state/state');
 
-export function witnessesOf(world: World, process: Process, { owner, controlPlanes }: ClusterAccess): ReturnType<GuardDeps['witnesses']> {
+export function witnessesOf(
+  world: World,
+  process: Process,
+  { owner, controlPlanes }: ClusterAccess,
+): ReturnType<GuardDeps['witnesses']> {
   const { session } = stepPortsOf(world, process);
   const cluster = { connect: () => Promise.resolve(session), controlPlanes, leaseNamespace: '' };
   return {

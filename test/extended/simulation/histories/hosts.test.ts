@@ -59,7 +59,10 @@ describe('the hosts of a simulated cluster', () => {
       site.site.world.api.remove('/api/v1/persistentvolumes/photos');
       set('nodes.w1.host', 'thor');
       const { blockers } = (await site.plan())!;
-      assert.deepEqual(blockers.flatMap((one) => one.lost ?? []), ['oneHost:default/db']);
+      assert.deepEqual(
+        blockers.flatMap((one) => one.lost ?? []),
+        ['oneHost:default/db'],
+      );
     });
 
     it('says nothing of volumes whose disks are on a shared storage', async () => {

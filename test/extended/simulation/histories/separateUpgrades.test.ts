@@ -29,7 +29,10 @@ describe('minor releases of Talos and Kubernetes in one edit', () => {
     const { generation } = site.site.world.machines.of('c3')!;
     await ops('roll');
     const { talos, kubernetes } = (await site.nodes())['c3']!;
-    assert.deepEqual([talos, kubernetes, site.site.world.machines.of('c3')?.generation], ['v1.13.1', 'v1.35.0', generation]);
+    assert.deepEqual(
+      [talos, kubernetes, site.site.world.machines.of('c3')?.generation],
+      ['v1.13.1', 'v1.35.0', generation],
+    );
     assert.deepEqual((await site.plan())!.nodes, []);
   });
 

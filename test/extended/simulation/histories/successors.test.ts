@@ -120,8 +120,7 @@ describe('what would be lost with a VM', () => {
 
   it('keeps a VM whose snapshots cannot be read', async () => {
     await day.run(MINOR);
-    day.site.site.world.trouble = ({ request }) =>
-      request.includes('/102/snapshot') ? { answer: 'refused' } : {};
+    day.site.site.world.trouble = ({ request }) => (request.includes('/102/snapshot') ? { answer: 'refused' } : {});
     assert.deepEqual(await upgraded(), ['c2']);
   });
 
@@ -161,7 +160,13 @@ describe('what would be lost with a VM', () => {
 
   it('stops the last check at a snapshot that was taken during the drain', async () => {
     const { generation } = machine('c2');
-    day.outages.before(/^drain c2\|PATCH/, () => { console.log('HOOK'); void day.site.proxmox.console.run(['qm', 'snapshot', '102', 'late']).then((x) => console.log('DONE', x), (e) => console.log(e)); });
+    day.outages.before(/^drain c2\|PATCH/, () => {
+      console.log('HOOK');
+      void day.site.proxmox.console.run(['qm', 'snapshot', '102', 'late']).then(
+        (x) => console.log('DONE', x),
+        (e) => console.log(e),
+      );
+    });
     const { exitCode, printed } = await day.run('roll --replace c2');
     assert.match(printed, /snapshot late would be deleted with the VM of c2/);
     assert.deepEqual([exitCode, machine('c2').generation, vm(102)?.snapshots?.length], [3, generation, 1]);

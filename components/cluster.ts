@@ -19,8 +19,6 @@ import {
 } from './members';
 import { PlannedCluster } from './plannedCluster';
 
-// Released under this path.
-export { type ClusterArgs, PlannedCluster } from './plannedCluster';
 export type { ClusterNode } from './members';
 
 /** A summary of the stack file, without secrets. */

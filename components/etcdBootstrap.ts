@@ -21,8 +21,3 @@ export class EtcdBootstrap extends talos.machine.Bootstrap {
     );
   }
 }
-
-/** @deprecated Use `EtcdBootstrap`. */
-export function bootstrapEtcd(...args: ConstructorParameters<typeof EtcdBootstrap>): talos.machine.Bootstrap {
-  return new EtcdBootstrap(...args);
-}

@@ -59,7 +59,7 @@ function asksProxmox(command: string, options: Record<string, unknown>): boolean
  * a preview rewrites a stack file that lacks `encryptionsalt`.
  */
 const KEEPS_FILES =
-  /^(up|roll|upgrade|reboot|abort|rollback|rebuild|destroy|plan|check|host .*|secrets rotate|ci (roll|stopped))$/;
+  /^(up|roll|reboot|abort|rollback|rebuild|destroy|plan|check|host .*|secrets rotate|ci (roll|stopped))$/;
 
 /** Remedies are worded for the running command, in this process and in the engines that it starts. */
 function announce(command: Command): void {

@@ -26,10 +26,6 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
     ['roll --role worker', 'change only outdated workers'],
     ['roll --strategy in-place', 'upgrade outdated nodes, and keep their VMs'],
   ],
-  upgrade: [
-    ['upgrade k8s-work-1', 'upgrade one node'],
-    ['upgrade --all', 'upgrade all outdated nodes'],
-  ],
   reboot: [['reboot k8s-work-1', 'reboot one node']],
   pause: [
     ['pause', 'stop the rollout of a timer or a workflow between two nodes'],

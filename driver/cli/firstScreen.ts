@@ -35,10 +35,11 @@ export function firstScreen(): string {
   ].join('\n\n');
 }
 
-/** What other tools call our commands. `upgrade` exists, but the help teaches `roll`. */
+/** What other tools call our commands. */
 const OTHER_NAMES: Record<string, string> = {
   update: 'roll',
   upgrade: 'roll',
+  resume: 'roll',
   apply: 'up',
   create: 'init',
   install: 'init',

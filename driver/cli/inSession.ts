@@ -65,10 +65,10 @@ const WITHOUT_PROXMOX = ['shutdown', 'destroy', 'backup', 'snapshot'];
 const WITHOUT_SILENCES = ['up', 'destroy', 'rebuild', 'catch-up', 'secrets accept'];
 
 /** These store files week after week. What the others store, such as the last snapshot of `destroy`, never expires. */
-const RECURRING = ['up', 'roll', 'upgrade'];
+const RECURRING = ['up', 'roll'];
 
 /** These plan with the whole stack file, so they update what an earlier release has recorded, before and after their work. */
-const MIGRATING = ['up', 'roll', 'upgrade'];
+const MIGRATING = ['up', 'roll'];
 
 /** Milliseconds to wait at the end of a run for notifications and silences that are still being sent. */
 const NOTIFIER_TIMEOUT = 10_000;
@@ -185,7 +185,7 @@ export function stoppedText(events: readonly LoggedEvent[]): string {
 }
 
 /** `roll` finishes the nodes of these commands, and `abort` restores them. Any other command continues its own work. */
-const ROLLOUTS = ['roll', 'upgrade', 'reboot', 'rollback', 'ci roll'];
+const ROLLOUTS = ['roll', 'reboot', 'rollback', 'ci roll'];
 
 function interruptedText(steps: [node: string, phase: string][]): string {
   const where = steps.map(([node, phase]) => `${node} is at the step '${phase}'.`);

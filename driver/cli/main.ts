@@ -1,4 +1,3 @@
-import { formatProblem } from '@prox-ops/operations/migrations/events';
 import type { Command } from 'commander';
 import { say } from '../../tools/print';
 import { version } from '../package.json';
@@ -12,13 +11,11 @@ import { exactVersion } from './version';
 
 async function main(): Promise<void> {
   ignoreClosedOutput();
-  const problem = formatProblem(process.env);
-  if (problem !== undefined) throw new CommandError(problem);
   const asksVersion = process.argv.some((argument) => argument === '--version' || argument === '-V');
   const program = buildProgram(asksVersion ? exactVersion(version) : version);
   const [name = '', ...rest] = process.argv.slice(2);
   acceptSpellings(program);
-  const known = program.commands.some((command) => command.name() === name || command.aliases().includes(name));
+  const known = program.commands.some((command) => command.name() === name);
   if (known || name.startsWith('-') || name === 'help') await program.parseAsync();
   else process.exitCode = await runOther(program, name, rest);
 }

@@ -122,24 +122,14 @@ function build(program: Command): void {
 }
 
 function rollouts(program: Command): void {
-  withConfirmOptions(
-    withPlanFlags(withDeadline(withPolicies(withAuditOptions(program.command('roll').alias('resume'))))),
-  )
+  withConfirmOptions(withPlanFlags(withDeadline(withPolicies(withAuditOptions(program.command('roll'))))))
     .description('change every node that differs from the stack file, one at a time, or finish an interrupted rollout')
     .option('--suspend-flux <names...>', 'Flux Kustomizations to suspend during the rollout, as NAME or NAMESPACE/NAME')
     .option('--only-in-windows', 'like --unattended, but without rollout.windows it only reports what waits')
     .option('--skip-backup', 'save no archive to backup.destination')
     .action(lazyAction(async () => (await import('./commands/roll.js')).rollCommand));
-  // For scripts of earlier releases. The help teaches `roll --strategy in-place`.
-  withConfirmOptions(withPolicies(withAuditOptions(program.command('upgrade [nodes...]', { hidden: true }))))
-    .description('install the Talos release of the stack file on nodes, which keep their VMs')
-    .option('--all', 'upgrade every node that runs another release')
-    .option('--max-nodes <n>', 'stop after N nodes', parsePositive)
-    .option('--skip-backup', 'save no archive to backup.destination')
-    .action(lazyAction(async () => (await import('./commands/upgrade.js')).upgradeCommand));
   withConfirmOptions(withAuditOptions(program.command('reboot <node>')))
     .description('drain a node, reboot it through Talos and uncordon it')
-    .addOption(new Option('--guarded', 'has no effect: a reboot always has its guards').hideHelp())
     .addOption(new Option('--mode <mode>', 'reboot mode of Talos (default: rollout.rebootMode)').choices(REBOOT_MODES))
     .option(
       '--timeout <seconds>',
@@ -327,7 +317,7 @@ function clientConfigs(program: Command): void {
 function secretsCommands(program: Command): void {
   const talos = program.command('secrets').description('list, renew, export and import the secrets of the cluster');
   const identity = (command: Command) => command.option('--identity <file>', 'age identity, for an encrypted copy');
-  withCommonOptions(talos.command('ages', { isDefault: true }).alias('list'))
+  withCommonOptions(talos.command('ages', { isDefault: true }))
     .description('list secrets, their age and how to renew them; never shows a secret')
     .action(lazyAction(async () => (await import('./commands/secrets.js')).secretsCommand));
   neverAsks(withAuditOptions(talos.command('export <file>')))
@@ -389,7 +379,7 @@ function automation(program: Command): void {
   ci.command('comment <name> <file>', { hidden: true })
     .description('create or update a pull request comment from a file')
     .action(lazyAction(async () => (await import('./commands/ci.js')).ciCommentCommand));
-  withCommonOptions(ci.command('checks <file>', { hidden: true }).alias('look'))
+  withCommonOptions(ci.command('checks <file>', { hidden: true }))
     .description('check health, versions and ages of secrets; write the results to a file')
     .action(lazyAction(async () => (await import('./commands/ci.js')).ciChecksCommand));
   ci.command('issues [file]', { hidden: true })

@@ -1,4 +1,3 @@
-import { withUnjudged } from '@prox-ops/operations/migrations/fields';
 import type { PlannedNode } from '../plan/rollPlan';
 import { whyOf } from '../show/reasons';
 import type { PolicyReport } from './check';
@@ -6,12 +5,12 @@ import type { PolicyReport } from './check';
 /** These fields are the same as in `plan --json`. */
 type NodeJson = Pick<PlannedNode, 'name' | 'action' | 'from' | 'to'> & { why: string[] };
 
-type ReportJson = Omit<PolicyReport, 'rollout'> & { nodes?: NodeJson[]; unjudged: PolicyReport['postponed'] };
+type ReportJson = Omit<PolicyReport, 'rollout'> & { nodes?: NodeJson[] };
 
 export function reportJson({ rollout, ...report }: PolicyReport): ReportJson {
   const nodes = rollout?.map((node) => {
     const { name, action, from, to } = node;
     return { name, action, from, to, why: whyOf(node) };
   });
-  return withUnjudged({ ...report, ...(nodes && { nodes }) });
+  return { ...report, ...(nodes && { nodes }) };
 }

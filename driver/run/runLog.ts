@@ -1,4 +1,3 @@
-import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import { LEFT_TO_DO } from '@prox-ops/operations/runtime/findings/leftToDo';
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -47,7 +46,7 @@ export class RunLog {
     const at = new Date().toISOString();
     const recorded: LoggedEvent = { v: EVENT_VERSION, run: this.runId, at, ...this.filter.clean(event) };
     this.events.push(recorded);
-    const failure = this.append(`${JSON.stringify(recorded, withChosenNames)}\n`);
+    const failure = this.append(`${JSON.stringify(recorded)}\n`);
     this.notify(recorded);
     if (failure !== undefined)
       this.notify({ v: EVENT_VERSION, run: this.runId, at, type: 'notice', subject: 'event log', message: failure });

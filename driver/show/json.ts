@@ -2,7 +2,6 @@ import type { CheckReport, HealthReport } from '@prox-ops/operations/checks/runn
 import type { Symptom } from '@prox-ops/operations/cluster/check';
 import type { Cause } from '@prox-ops/operations/diagnosis/cause';
 import type { NodeInProgress, RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
-import { withOpenNodes } from '@prox-ops/operations/migrations/fields';
 
 /* What --json prints of internal objects. A field that is named here is a promise to scripts; any other field stays private. */
 
@@ -42,8 +41,6 @@ export type ChecksJson<T> = Omit<T, 'checks' | 'causes'> & { checks: CheckJson[]
 
 export type LeaseJson = Omit<RolloutLease, 'inProgress'> & {
   inProgress: NodeInProgressJson[];
-  open?: NodeInProgressJson;
-  mates?: NodeInProgressJson[];
 };
 
 function only<T extends object, K extends keyof T>(object: T, keys: readonly K[]): Pick<T, K> {
@@ -69,5 +66,5 @@ function checkJson({ id, describe, how, result }: CheckReport): CheckJson {
 }
 
 export function leaseJson(lease: RolloutLease): LeaseJson {
-  return withOpenNodes({ ...lease, inProgress: lease.inProgress.map((node) => only(node, OF_NODE_IN_PROGRESS)) });
+  return { ...lease, inProgress: lease.inProgress.map((node) => only(node, OF_NODE_IN_PROGRESS)) };
 }

@@ -1,4 +1,3 @@
-import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import { stripVTControlCharacters } from 'node:util';
 import { createLogUpdate } from 'log-update';
 import { currentActivity } from '../run/activity';
@@ -130,7 +129,7 @@ const LINES: View = { aside: (act) => act(), close: () => undefined };
 
 /** Prints each event of the run as a line of JSON, as in the event log. */
 export function jsonView(log: RunLog, out: NodeJS.WritableStream): View {
-  log.listen((event) => out.write(`${JSON.stringify(event, withChosenNames)}\n`));
+  log.listen((event) => out.write(`${JSON.stringify(event)}\n`));
   return LINES;
 }
 

@@ -23,7 +23,6 @@ export { StepError } from './runtime/errors.js';
 export * from './migrations/exports.js';
 export { LIFECYCLE, lifecycleType, typeToken } from './runtime/contract/table.js';
 export { DEFAULT_SETTINGS, stepSettings } from './runtime/contract/settings.js';
-export * from './migrations/inPlace.js';
 export type { InPlaceOptions } from './lifecycle/nodeSteps.js';
 export type { KubernetesPart } from './cluster/kubernetesParts.js';
 export type { KubernetesChange } from './methods/inPlace/kubernetesInPlace.js';
@@ -43,7 +42,6 @@ export { until, WaitTimeout, type PollResult as Look } from './runtime/time/wait
 export { type Check, type CheckContext } from './cluster/check.js';
 export { ownChecks } from './checks/own/ownChecks.js';
 export { awaitHealthy, CHECKS, runChecks, type CheckReport, type HealthReport } from './checks/runner.js';
-export * from './migrations/verify.js';
 export type { HeldCertificate } from './verify/expected.js';
 export { probeOnRequest } from './checks/networkProbes.js';
 export { followFlux, type FluxObject } from './checks/flux.js';
@@ -51,7 +49,7 @@ export { storageReport, type NewDisks, type StorageReport } from './checks/stora
 export { isDiskful, lastCopies, sameName } from './storage/linstor/rules.js';
 export { fromLease, readLeaseRecord, type RolloutLease } from './lease/leaseRecord.js';
 export { TEARDOWN, teardownLeftBehind } from './runtime/contract/teardown.js';
-export { runContext, runEnvironment, type ReleasedRunContext as RunContext } from './migrations/runContext.js';
+export { runContext, runEnvironment, type RunContext } from './runtime/contract/runContext.js';
 export { repeatLeave } from './lifecycle/interrupted.js';
 export { KubernetesClient, KubernetesError, KubernetesUnreachable, type Kubernetes } from './clients/kubernetes.js';
 export { LinstorClient, LinstorError, LinstorUnreachable, type Linstor } from './clients/linstor/client.js';
@@ -66,15 +64,6 @@ export { holds, type Node as KubernetesNode } from './clients/kubernetesObjects.
 export type { LinstorNode, LinstorResource } from './clients/linstor/types.js';
 export type { EtcdMember, EtcdStatus, MachineStatus, TalosVolume } from './clients/talosOutput.js';
 export { assertQuorumWithout, hostsOf, readEtcd, type EtcdView } from './cluster/etcdView.js';
-export {
-  ForeignVmError,
-  isBegun,
-  isUnconfigured,
-  removeHalfMadeVm,
-  vmExists,
-  type HalfMadeVm,
-} from './migrations/halfMadeVm.js';
-export { provedInUse, type HalfMadeSuspect } from './migrations/halfMadeProof.js';
 export { keepSnapshot } from './etcd/snapshot.js';
 export { snapshotForNextVm } from './etcd/onlyControlPlane.js';
 export { EtcdVersions, isOlderEtcd } from './cluster/etcdVersions.js';
@@ -123,10 +112,5 @@ export { exportFlux } from './addOns/fluxExport.js';
 export { resumeKustomizations, suspendKustomizations, type KustomizationName } from './addOns/fluxSuspension.js';
 export { allowDrivers, reportRolloutStatus } from './lease/rolloutStatus.js';
 export { keepDriversOff } from './drain/otherRunners.js';
-export {
-  installedExtensions,
-  installedSchematics,
-  type Extensions,
-  type Schematics,
-} from './preflight/rules/versions/installed.js';
+export { installedExtensions, type Extensions, type Schematics } from './preflight/rules/versions/installed.js';
 export { runningImages } from './node/runningImages.js';

@@ -146,7 +146,7 @@ export function testUpdateFrom(release: Release): void {
     cluster.engine.lab.faults.clear();
     cluster.install('current');
     const { lease } = JSON.parse(await cluster.succeeds('status', '--json'));
-    assert.deepEqual([lease.inProgress[0].node, lease.open.node], [INTERRUPTED, INTERRUPTED]);
+    assert.equal(lease.inProgress[0].node, INTERRUPTED);
     const { outcome, nodes } = JSON.parse(await cluster.succeeds('report', '--json'));
     assert.deepEqual([outcome, nodes[0].spans[0].phase], ['cut off', 'preflight']);
     assert.match(await cluster.succeeds('report', '--list'), /\bup\b.*done.*\broll\b.*cut off/s);

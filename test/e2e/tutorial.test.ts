@@ -125,7 +125,7 @@ describe('what a new user reads at a terminal of 80 columns', () => {
   reads('sees a node rolled back when its new VM does not start', 'rolled-back-rollout', async () => {
     const { faults } = engine.lab;
     const before = generations(engine);
-    await type('npx prox-ops upgrade home-ctrl-1', 0, [YES]);
+    await type('npx prox-ops roll --nodes home-ctrl-1', 0, [YES]);
     assert.deepEqual([talosVersions(engine)['home-ctrl-1'], generations(engine)], [NEW, before]);
     faults.set('start-fails', WORKER);
     await type('npx prox-ops roll --strategy replace', 3, [YES, [/rolling back/, () => faults.clear()]]);

@@ -154,7 +154,12 @@ describe('the life of a cluster with the installed package', () => {
     const files = readdirSync(build, { recursive: true, encoding: 'utf8' });
     const modules = files.filter((file) => /^(components|driver)\/.*(?<!main)\.js$/.test(file));
     assert.ok(modules.includes('driver/cli/commands/ci.js'));
-    await run('node', '-e', 'for (const file of process.argv.slice(1)) require(`prox-ops/build/${file}`)', ...modules);
+    await run(
+      'node',
+      '-e',
+      'for (const file of process.argv.slice(1)) require(file)',
+      ...modules.map((file) => join(build, file)),
+    );
   });
 
   it('plans a new release, and upgrades the control plane in place', async () => {

@@ -1,4 +1,3 @@
-import { renamedVariable } from '@prox-ops/operations/migrations/variables';
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -189,7 +188,7 @@ export async function ciRollCommand(options: RunOptions): Promise<ExitCode> {
     if (options.json === true) process.stdout.write(`${JSON.stringify({ due: false })}\n`);
     else say(text);
   }
-  const handedOver = exitCode === ExitCode.handedOver && renamedVariable('ROLL_CAN_HAND_OVER') === 'true';
+  const handedOver = exitCode === ExitCode.handedOver && process.env.ROLL_CAN_HAND_OVER === 'true';
   setOutputs({ 'handed-over': `${handedOver}` });
   return handedOver || exitCode === undefined ? ExitCode.ok : exitCode;
 }

@@ -1,5 +1,4 @@
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
-import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import { say, warn } from '../../../tools/print';
 import type { REPORT_FORMATS } from '../../run/choices';
 import { messageOf } from '../../run/exit';
@@ -23,7 +22,7 @@ export interface ReportCommandOptions extends CommonOptions {
 
 const FORMATS: Record<ReportCommandOptions['format'], (events: LoggedEvent[]) => string> = {
   text: (events) => `${runReportText(reportOf(events))}\n`,
-  json: (events) => `${JSON.stringify(reportOf(events), withChosenNames, 2)}\n`,
+  json: (events) => `${JSON.stringify(reportOf(events), null, 2)}\n`,
   html: (events) => htmlReport(reportOf(events), events),
   prometheus: (events) => metricsText(reportOf(events)),
 };
@@ -45,7 +44,7 @@ async function listText(project: string, stack: string | undefined, format: stri
   const logs = await Promise.all((await runIds(project)).map((id) => runEvents(project, id).catch(skipped)));
   const reports = logs.filter((events) => events.length > 0).map(reportOf);
   const chosen = reports.filter((report) => stack === undefined || report.stack === stack);
-  return `${format === 'json' ? JSON.stringify(chosen.map(summary), withChosenNames, 2) : listTable(chosen)}\n`;
+  return `${format === 'json' ? JSON.stringify(chosen.map(summary), null, 2) : listTable(chosen)}\n`;
 }
 
 /** One damaged log must not hide the other runs. */

@@ -39,14 +39,10 @@ export interface RollCommandOptions extends RunOptions, PolicyOptions, PlanFlags
   timeLimit?: number;
 }
 
-/** `prox-ops roll`, alias `resume`. `prox-ops upgrade` is a roll with the strategy `in-place`. */
-export async function rollCommand(
-  given: RollCommandOptions,
-  command = 'roll',
-  previewed?: RollOptions['previewed'],
-): Promise<ExitCode> {
+/** `prox-ops roll`. */
+export async function rollCommand(given: RollCommandOptions, previewed?: RollOptions['previewed']): Promise<ExitCode> {
   if (given.unattended !== true && given.onlyInWindows !== true)
-    return rollNow({ project: projectFrom(given), given, command, previewed });
+    return rollNow({ project: projectFrom(given), given, previewed });
   const { set = [], ...others } = given;
   const isStored = process.env[CLUSTER_VARIABLE] !== undefined && areStoredSettings(set);
   const own = { ...(isStored ? others : given), unattended: true };
@@ -57,25 +53,24 @@ export async function rollCommand(
     if (skipped !== undefined) return skipped;
     const notNow = await unattended.whyNotNow(() => openStack(project));
     if (notNow !== undefined) return unattended.skip(notNow, own, isStored);
-    return unattended.started(rollNow({ project, given: own, command, previewed, unattended }));
+    return unattended.started(rollNow({ project, given: own, previewed, unattended }));
   });
 }
 
 interface Request extends Pick<RollOptions, 'previewed'> {
   project: Project;
   given: RollCommandOptions;
-  command: string;
   unattended?: UnattendedRun;
 }
 
-async function rollNow({ project, given, command, previewed, unattended }: Request): Promise<ExitCode> {
+async function rollNow({ project, given, previewed, unattended }: Request): Promise<ExitCode> {
   if (!unattended) await refuseOtherCluster(project);
   const options = unattended ? { ...given, yes: true } : given;
   requireTerminal(options.yes);
   const stack = await openStack(project);
   const planned = withPlanOptions(stack, options);
   const isTemporary = unattended !== undefined || isTemporaryRun();
-  return inSession({ project, stack, command, options: given, unattended }, async (session) => {
+  return inSession({ project, stack, command: 'roll', options: given, unattended }, async (session) => {
     const { log } = session;
     const files = await PlannedFiles.read(project);
     // Someone may apply an edit while this run plans, or waits for the lock.
@@ -87,7 +82,6 @@ async function rollNow({ project, given, command, previewed, unattended }: Reque
         ...planned,
         ...session,
         stack,
-        command,
         previewed,
         failedReleases,
         whyPaused: async () => (await whyPaused()) ?? whyBehind(),

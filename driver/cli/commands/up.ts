@@ -145,7 +145,7 @@ async function planUpOrRoll({
 async function continueWithRoll(options: UpCommandOptions, previewed: RollOptions['previewed']): Promise<ExitCode> {
   say(`This change needs a rollout. Here is the plan of ${proxOps('roll')}`);
   Object.assign(process.env, runEnvironment({ ...runContext(), command: { ...runContext().command, name: 'roll' } }));
-  return (await import('./roll.js')).rollCommand(options, 'roll', previewed);
+  return (await import('./roll.js')).rollCommand(options, previewed);
 }
 
 /** Applies the policies to the plan, asks about everything that it would lose, and permits only that. */

@@ -51,7 +51,6 @@ export const REACTIONS: Record<string, Row> = {
   'config schema': ALWAYS,
 
   roll: { ...CHANGES_NODES, inRun: true },
-  upgrade: { ...CHANGES_NODES, inRun: true },
   reboot: { ...CHANGES_NODES, ...DIAGNOSES, gate: 'reboot' },
   pause: ALWAYS,
   // It also cleans up after a build or a teardown that was killed.

@@ -375,7 +375,7 @@ export async function refuseWrongNodes(
 }
 
 function logStart({ options, plan: { nodes }, report: { expected }, inProgress }: Planning): void {
-  const { log, runId, holder, stack, parallel, command = 'roll' } = options;
+  const { log, runId, holder, stack, parallel } = options;
   const planned = nodes.map(({ name, role, from, to, kubernetes, watch }) => {
     const ms = expected[name]?.ms;
     const versions = kubernetes && { kubernetes };
@@ -387,5 +387,5 @@ function logStart({ options, plan: { nodes }, report: { expected }, inProgress }
   const atOnce = parallel !== undefined && parallel > 1 && { parallel };
   const changes = planned.map((entry, index) => ({ ...entry, actions: [nodes[index]!.action] }));
   const lists = { nodes: unique, ...(changes.length > unique.length && { changes }), inProgress };
-  log.emit({ type: 'run.started', runId, command, stack: stack.name, holder, ...lists, ...atOnce });
+  log.emit({ type: 'run.started', runId, command: 'roll', stack: stack.name, holder, ...lists, ...atOnce });
 }

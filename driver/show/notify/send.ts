@@ -1,4 +1,3 @@
-import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import { unescape } from 'node:querystring';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -47,7 +46,7 @@ async function post(url: string, body: unknown, options: SendOptions): Promise<R
     const response = await (options.fetch ?? fetch)(address, {
       method: 'POST',
       headers: { 'content-type': 'application/json', 'user-agent': 'prox-ops', ...login },
-      body: JSON.stringify(body, withChosenNames),
+      body: JSON.stringify(body),
       // A redirect would turn the POST into a GET and could leak the URL.
       redirect: 'manual',
       signal,

@@ -1,5 +1,4 @@
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
-import { withChosenNames } from '@prox-ops/operations/migrations/events';
 import type { RunLog } from '../../run/runLog';
 import { htmlReport } from './html';
 import { reportOf, type ReportFiles } from '../../run/runReport';
@@ -32,7 +31,7 @@ export function writeReports(log: RunLog, { metricsFile, summaryFile }: WantedFi
   if (report.nodes.length === 0) return files;
   const json = log.file.replace(/jsonl$/, 'json');
   const html = log.file.replace(/jsonl$/, 'html');
-  if (write('JSON report', json, () => `${JSON.stringify(report, withChosenNames, 2)}\n`, 0o600)) files.json = json;
+  if (write('JSON report', json, () => `${JSON.stringify(report, null, 2)}\n`, 0o600)) files.json = json;
   if (write('HTML report', html, () => htmlReport(report, log.events), 0o600)) files.html = html;
   return files;
 }

@@ -1,4 +1,3 @@
-import { chosenName } from '@prox-ops/operations/migrations/events';
 import { OUTCOMES } from '../../run/events';
 import type { NodeReport, RunReport } from '../../run/runReport';
 
@@ -45,7 +44,7 @@ export function metricsText(report: RunReport): string {
 
 function nodesByOutcome(nodes: NodeReport[]): Sample[] {
   return STATES.map((outcome) => ({
-    labels: { outcome: chosenName('outcome', outcome) },
+    labels: { outcome },
     value: nodes.filter((node) => node.outcome === outcome).length,
   }));
 }
@@ -57,7 +56,7 @@ function nodeDurations(nodes: NodeReport[]): Sample[] {
 
 function phaseDurations({ name, role, phases }: NodeReport): Sample[] {
   return Object.entries(phases).map(([phase, ms]) => ({
-    labels: { node: name, role, phase: chosenName('phase', phase) },
+    labels: { node: name, role, phase },
     value: ms / 1000,
   }));
 }

@@ -12,8 +12,8 @@ export interface Recovery {
   /** The first control plane: a new machine that waits for etcd to be bootstrapped. */
   name: string;
   address: string;
-  /** That of its machine. Only programs for earlier releases leave it out, and get no comparison. */
-  uuid?: string;
+  /** That of its machine. */
+  uuid: string;
   metal?: true;
   /** Path of a verified snapshot. */
   snapshot: string;
@@ -36,14 +36,12 @@ const HAS_DATA = /AlreadyExists|data directory is not empty/;
  * @throws PreconditionFailed.
  */
 export async function recoverEtcd(recovery: Recovery): Promise<void> {
-  const { name, address, snapshot, talos, report, uuid } = recovery;
+  const { name, address, snapshot, talos, report } = recovery;
   forgetProof(talos, recovery);
   const begin = async (): Promise<PollResult<string>> => {
     // Check first that the machine answers: the upload of a large snapshot takes long.
     await talos.machineStatus(address);
-    // eslint-disable-next-line prox-ops/talos-writes -- see `Recovery.uuid`
-    if (uuid === undefined) await talos.recoverEtcd(address, snapshot);
-    else await writeTo({ talos, node: { ...recovery, uuid } }, 'recoverEtcd', snapshot);
+    await writeTo({ talos, node: recovery }, 'recoverEtcd', snapshot);
     return { done: 'accepted the snapshot' };
   };
   report(`${name} ${await waitFor(recovery, `${name} did not accept the snapshot`, () => begin().catch(notYet))}`);

@@ -29,7 +29,6 @@ export {
   suspendKustomizations as suspend,
   type SuspendedKustomizations as Suspended,
 } from '../addOns/fluxSuspension.js';
-export { drainMember as takeOut } from './inPlace.js';
 export type { InPlacePhase } from '../runtime/contract/table.js';
 export { KUBERNETES_PARTS } from '../cluster/kubernetesParts.js';
 export { findProblems as assess } from './preflight.js';

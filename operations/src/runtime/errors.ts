@@ -32,14 +32,7 @@ export class PreconditionFailed extends Error implements Mismatch {
   /** The remedy in words. */
   readonly next: string | undefined;
 
-  constructor(refusal: RefusalDetails);
-  /** For programs of earlier releases. */
-  constructor(expected: string, found: string, remedy?: Remedy);
-  constructor(first: RefusalDetails | string, found = '', remedy?: Remedy) {
-    const refusal: RefusalDetails =
-      typeof first === 'string'
-        ? { message: mismatchText({ expected: first, found }, 'check'), expected: first, found, remedy }
-        : first;
+  constructor(refusal: RefusalDetails) {
     super(refusal.message);
     this.name = 'PreconditionFailed';
     this.reason = refusal.message;

@@ -3,14 +3,9 @@ import type * as machine from './machine.js';
 
 export * as output from './output.js';
 
-/** @deprecated Use `output.machine.ClientConfiguration`. */
-export type ClientConfiguration = machine.ClientConfiguration;
-/** @deprecated Use `output.machine.Certificate`. */
-export type Certificate = machine.Certificate;
-/** @deprecated Use `output.machine.MachineSecrets`. */
-export type MachineSecrets = machine.MachineSecrets;
-
-export type ClientConfigurationArgs = { [K in keyof ClientConfiguration]: pulumi.Input<ClientConfiguration[K]> };
+export type ClientConfigurationArgs = {
+  [K in keyof machine.ClientConfiguration]: pulumi.Input<machine.ClientConfiguration[K]>;
+};
 
 export interface KubernetesClientConfiguration {
   host: string;

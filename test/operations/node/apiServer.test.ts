@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
-import { changeInPlace, changeKubernetes, join, leave, type LifecycleStep } from '../../../operations/src/index';
+import { join, leave, type LifecycleStep } from '../../../operations/src/index';
+import { changeInPlace, changeKubernetes } from '../support/inPlace';
 import { expectStepError } from '../support/expectStepError';
 import { addressOf, RELEASE, World, type Run } from '../support/world';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { runningRelease } from '../../../operations/src/node/runningRelease';
-import { changeInPlace } from '../../../operations/src/index';
+import { changeInPlace } from '../support/inPlace';
 import { addressOf, World } from '../support/world';
 
 describe('a machine whose image has no schematic', () => {

@@ -32,9 +32,4 @@ describe('PreconditionFailed', () => {
     });
     assert.deepEqual([message, expected, found], ['w1 is off.', 'on', 'off']);
   });
-
-  it('still takes the arguments of earlier releases', () => {
-    const { message, expected, found, next } = new PreconditionFailed('on', 'off', 'start it');
-    assert.deepEqual([message, expected, found, next], ['expected on; found off', 'on', 'off', 'start it']);
-  });
 });

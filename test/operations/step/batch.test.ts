@@ -1,12 +1,6 @@
 import assert from 'node:assert/strict';
-import {
-  abortInPlace,
-  join,
-  leave,
-  drainMember,
-  runEnvironment,
-  type LifecycleStep,
-} from '../../../operations/src/index';
+import { join, leave, runEnvironment, type LifecycleStep } from '../../../operations/src/index';
+import { abortInPlace, drainMember } from '../support/inPlace';
 import { decideLease, type LeaseRequest } from '../../../operations/src/lease/leaseDecision';
 import { fromLease, toLease, type NodeInProgress, type RolloutLease } from '../../../operations/src/lease/leaseRecord';
 import { announceReplacement, forgetAnnouncements } from '../../../operations/src/step/planRefusal';

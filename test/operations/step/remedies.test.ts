@@ -35,7 +35,7 @@ describe('a remedy', () => {
     ]));
 
   it('names the stack file after a command without --set', () =>
-    assert.ok(texts({ name: 'upgrade' }).join().endsWith(`set ${SETTING} in the stack file`)));
+    assert.ok(texts({ name: 'shutdown' }).join().endsWith(`set ${SETTING} in the stack file`)));
 
   it('names no command of a rollout for a host or a shutdown', () => {
     for (const name of ['host drain', 'host resume'])
@@ -52,8 +52,11 @@ describe('a remedy', () => {
   });
 
   it('is still text in the field that programs read', () => {
-    assert.equal(new PreconditionFailed('a', 'b', 'call Bob').next, 'call Bob');
-    assert.equal(new PreconditionFailed('a', 'b', { fix: 'fix it' }).next, 'fix it, then run npx prox-ops roll');
+    assert.equal(new PreconditionFailed({ message: 'a', remedy: 'call Bob' }).next, 'call Bob');
+    assert.equal(
+      new PreconditionFailed({ message: 'a', remedy: { fix: 'fix it' } }).next,
+      'fix it, then run npx prox-ops roll',
+    );
     assert.equal(new StepError('w1', 'drain', { expected: 'a', found: 'b', state: 'c', next: 'd' }).details.next, 'd');
   });
 });
@@ -89,7 +92,9 @@ describe('the error of a step', () => {
   it('reaches the driver as data, without secrets', async () => {
     const token = world.inputs('w1').access.proxmoxToken;
     world.proxmox.vm = () =>
-      Promise.reject(new PreconditionFailed('a VM', 'none', { fix: `try ${token}`, or: 'abort' }));
+      Promise.reject(
+        new PreconditionFailed({ message: 'It has no VM.', remedy: { fix: `try ${token}`, or: 'abort' } }),
+      );
     const sent = await failInProvider({ name: 'roll', stackFlags: ['--stack prod'] });
     assert.doesNotMatch(sent, /12345678-aaaa/);
     const { message, stopped } = splitData(sent);

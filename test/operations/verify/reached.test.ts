@@ -3,9 +3,11 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { createAuthority, issue, type Authority } from '../../../lab/world/certificates';
-import { realClock, verifyChecks, type CheckContext, type ExpectedCluster } from '../../../operations/src/index';
+import { realClock, type CheckContext } from '../../../operations/src/index';
+import type { ExpectedCluster } from '../../../operations/src/verify/expected';
 import { contextOf, resultText } from '../checks/context';
 import { World } from '../support/world';
+import { verifyChecks } from './checks';
 
 const HOST = '127.0.0.1';
 

@@ -1,16 +1,13 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, truncateSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  TalosError,
-  verifyChecks,
-  verifyCluster,
-  type ExpectedCluster,
-  type ExpectedNode,
-  type VerifyReaders,
-} from '../../../operations/src/index';
+import { TalosError } from '../../../operations/src/clients/talos';
+import type { ExpectedCluster, ExpectedNode } from '../../../operations/src/verify/expected';
+import type { MachineReader } from '../../../operations/src/verify/machines';
+import { runVerification } from '../../../operations/src/verify/verify';
 import { contextOf, resultText } from '../checks/context';
-import { RELEASE, World } from '../support/world';
+import { World } from '../support/world';
+import { verifyChecks } from './checks';
 import { snapshotBytes } from '../support/fakeMachines';
 
 const NAMES = ['c1', 'c2', 'c3', 'w1', 'w2', 'w3'];
@@ -47,14 +44,12 @@ const IDS = [
 interface Answers {
   links: { name: string; type: string; mac: string; up: boolean }[];
   addresses: { link: string; address: string }[];
-  extensions: { name: string; version: string }[];
   off: number;
 }
 
 describe('verification', () => {
   let world: World;
   let answers: Map<string, Answers>;
-  let vms: Map<number, Record<string, unknown>>;
   /** Host names, each perhaps with an address after a space. */
   let discovered: string[];
   let expected: ExpectedCluster;
@@ -69,7 +64,6 @@ describe('verification', () => {
       authorities: { kubernetes: '', talos: '' },
     };
     answers = new Map(expected.nodes.map((node) => [node.address, answersOf(node)]));
-    vms = new Map(expected.nodes.map(({ vmId, nics }) => [vmId, vmOf(nics)]));
     discovered = [...NAMES];
   });
 
@@ -83,9 +77,7 @@ describe('verification', () => {
       { mac: `BC:24:11:00:00:${vmId % 90}`, bridge: 'vmbr1', address: `${address}/23` },
       ...(role === 'worker' ? [{ mac: `BC:24:11:00:01:${vmId % 90}`, bridge: 'vmbr0', trunks: [62, 81] }] : []),
     ];
-    const { talos, kubernetes, schematic } = RELEASE;
-    const release = { talos, kubernetes };
-    return { name, role, vmId, uuid, address, release, schematic, extensions: ['siderolabs/drbd'], nics };
+    return { name, role, vmId, uuid, address, nics };
   }
 
   function answersOf({ nics }: ExpectedNode): Answers {
@@ -97,43 +89,28 @@ describe('verification', () => {
       addresses: nics.flatMap(({ address }, index) =>
         address === undefined ? [] : [{ link: `eth${index}`, address }],
       ),
-      extensions: [
-        { name: 'drbd', version: '9.2' },
-        { name: 'schematic', version: RELEASE.schematic },
-      ],
       off: 3,
     };
   }
 
-  function vmOf(nics: ExpectedNode['nics']): Record<string, unknown> {
-    const text = ({ mac, bridge, trunks }: ExpectedNode['nics'][number]) =>
-      [`virtio=${mac}`, `bridge=${bridge}`, ...(trunks ? [`trunks=${trunks.join(';')}`] : [])].join(',');
-    return Object.fromEntries(nics.map((nic, index) => [`net${index}`, text(nic)]));
-  }
-
-  const readers = (): VerifyReaders => {
+  const readers = (): MachineReader => {
     const of = (address: string): Promise<Answers> => {
       const answer = answers.get(address);
       return answer ? Promise.resolve(answer) : Promise.reject(new TalosError('unreachable', 'connection refused'));
     };
     return {
-      talos: {
-        version: async (address) => (await of(address), world.talos.version(address)),
-        extensions: async (address) => (await of(address)).extensions,
-        links: async (address) => (await of(address)).links,
-        linkAddresses: async (address) => (await of(address)).addresses,
-        discovered: async (address) => {
-          await of(address);
-          const members = discovered.map((member) => member.split(' '));
-          return members.map(([hostname = '', ...addresses]) => ({ hostname, addresses, machineType: 'worker' }));
-        },
-        clock: async (address) => ({
-          server: 'ntp',
-          machine: 1_000_000 + (await of(address)).off,
-          reference: 1_000_000,
-        }),
+      links: async (address) => (await of(address)).links,
+      linkAddresses: async (address) => (await of(address)).addresses,
+      discovered: async (address) => {
+        await of(address);
+        const members = discovered.map((member) => member.split(' '));
+        return members.map(([hostname = '', ...addresses]) => ({ hostname, addresses, machineType: 'worker' }));
       },
-      proxmox: { configOf: (vmId) => Promise.resolve(vms.get(vmId)) },
+      clock: async (address) => ({
+        server: 'ntp',
+        machine: 1_000_000 + (await of(address)).off,
+        reference: 1_000_000,
+      }),
     };
   };
 
@@ -162,46 +139,18 @@ describe('verification', () => {
   it('fails if one check fails, and names it', async () => {
     machine('w2').off = 90_000;
     const report = await world.clock.run(
-      verifyCluster(contextOf(world), { ...expected, nodes: [node('w2')] }, readers()),
+      runVerification(contextOf(world), verifyChecks({ ...expected, nodes: [node('w2')] }, readers())),
     );
     assert.equal(report.ok, false);
     assert.match(report.summary, /clocks: w2: 90\.0 s off ntp/);
   });
 
   for (const [id, result] of Object.entries({
-    versions: /^pass.*v1\.13\.0.*v1\.36\.3/,
-    images: /^pass/,
     members: /^pass/,
     links: /^pass.*9 NICs/,
-    vlans: /^pass/,
     multus: /^skipped/,
   }))
     it(`${id}: finds no problem if all is as planned`, async () => assert.match(await look(id), result));
-
-  it('versions: fails for another Talos or kubelet, or if a machine does not answer', async () => {
-    world.machine('c2').version = 'v1.12.4';
-    answers.delete(node('w1').address);
-    world.kubernetes.at('/api/v1/nodes/w2').status.nodeInfo.kubeletVersion = 'v1.35.0';
-    await assertProblems(
-      'versions',
-      ['c2', 'v1.12.4', 'v1.13.0'],
-      ['w1', 'connection refused'],
-      ['w2', 'v1.35.0', 'v1.36.3'],
-    );
-  });
-
-  describe('images', () => {
-    it('fail for another schematic or a missing extension', async () => {
-      machine('w1').extensions = [{ name: 'schematic', version: 'fedcba9876543210' }];
-      await assertProblems('images', ['w1', 'fedcba987654', 'abc123', 'siderolabs/drbd']);
-    });
-
-    it('accept an extension that the image factory has renamed, and one without its track', async () => {
-      node('w1').extensions = ['siderolabs/i915-ucode', 'siderolabs/nonfree-kmod-nvidia-production'];
-      for (const name of ['i915', 'nonfree-kmod-nvidia']) machine('w1').extensions.push({ name, version: '1' });
-      assert.match(await look('images'), /^pass/);
-    });
-  });
 
   describe('members', () => {
     it('pass if discovery is off', async () => {
@@ -254,22 +203,6 @@ describe('verification', () => {
     links.push({ ...links.find(({ name }) => name === 'eth0')!, name: 'bond0' });
     for (const one of addresses.filter(({ link }) => link === 'eth0')) one.link = 'bond0';
     assert.match(await look('links'), /^pass/);
-  });
-
-  it('vlans: fails for another bridge, tag or trunk, an additional NIC or a missing VM', async () => {
-    const [w1, w2, w3] = ['w1', 'w2', 'w3'].map(node);
-    vms.set(w1?.vmId ?? 0, { net0: `virtio=${w1?.nics[0]?.mac},bridge=vmbr9,tag=7` });
-    Object.assign(vms.get(w2?.vmId ?? 0) ?? {}, {
-      net1: `virtio=${w2?.nics[1]?.mac},bridge=vmbr0,trunks=62`,
-      net2: 'x',
-    });
-    vms.delete(w3?.vmId ?? 0);
-    await assertProblems(
-      'vlans',
-      ['w1', 'vmbr9', 'vmbr1', 'vlan 7', 'net1'],
-      ['w2', '62;81', 'unplanned'],
-      ['w3', '8013'],
-    );
   });
 
   it('multus: fails if a worker has not all master links, of one plugin or a list', async () => {

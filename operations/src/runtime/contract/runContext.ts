@@ -1,6 +1,5 @@
 import type { LinstorAccess, NodeTarget, ReleaseTarget, Settings } from './contract.js';
 import { isMapping } from '../values.js';
-import { withNodeRecords } from './nodeLists.js';
 import { HARMS, type NodePermission } from './permission.js';
 import { CONTENTS, type ConfirmedDeletions } from './consent.js';
 
@@ -242,7 +241,7 @@ function parsed(text: string): RunContext {
     context = text;
   }
   if (!isMapping(context)) throw invalid(VARIABLE, 'the JSON that prox-ops sets', 'other text');
-  const current: RunContext = withNodeRecords(context);
+  const current: RunContext = context;
   checkForms(VARIABLE, current, FORMS);
   for (const [name, node] of Object.entries(current.nodes ?? {}))
     checkForms(`${VARIABLE}.nodes.${name}`, node, NODE_FORMS);

@@ -21,12 +21,12 @@ export interface NextAction {
 export const FIX = 'fix the problem';
 
 /** These continue where they have stopped. The nodes of any other command are finished by `roll`. */
-const RESUMING = ['upgrade', 'reboot', 'abort', 'host drain', 'host resume', 'shutdown', 'start', 'destroy', 'orphans'];
+const RESUMING = ['reboot', 'abort', 'host drain', 'host resume', 'shutdown', 'start', 'destroy', 'orphans'];
 
 /** Those of them after which a way out helps and is not refused. After `roll`, all are possible. */
-const WAYS_OUT = {
-  abort: ['upgrade', 'reboot'],
-  'roll back': ['upgrade'],
+const WAYS_OUT: Record<'abort' | 'roll back' | '--set', string[]> = {
+  abort: ['reboot'],
+  'roll back': [],
   '--set': ['reboot', 'host drain', 'host resume'],
 };
 

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import { isUnconfigured } from '@prox-ops/operations/migrations/halfMadeVm';
 import type { Stack } from '@pulumi/pulumi/automation';
 import {
   type InterruptedCreation,
@@ -67,16 +66,5 @@ describe('a template whose creation has failed', () => {
     assert.deepEqual(await halfMade({ name: 'nas' }), []);
     assert.deepEqual(await halfMade({ name: 'talos-a' }, []), []);
     assert.deepEqual(await halfMade(new ProxmoxError('no route to host')), []);
-  });
-});
-
-describe('a clone that has its UUID', () => {
-  const planned = { endpoint: '', token: '', vmId: 101, name: 'w1', uuid: 'a', disks: ['scsi0', 'scsi1'] };
-  const isHalfMade = (config: object): Promise<boolean> =>
-    isUnconfigured(planned, { vm: () => Promise.resolve({ name: 'w1', uuid: 'a', config }) } as never);
-
-  it('is half made until Proxmox has attached all of its disks', async () => {
-    assert.equal(await isHalfMade({ scsi0: 'lvm:vm-101-disk-0' }), true);
-    assert.equal(await isHalfMade({ scsi0: 'lvm:vm-101-disk-0', scsi1: 'lvm:vm-1000101-disk-0' }), false);
   });
 });

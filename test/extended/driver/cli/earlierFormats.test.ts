@@ -4,9 +4,6 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { proxmoxUrl } from '../../../../config/shapes/scalars';
 import { setNodeSlot } from '../../../../driver/stack/stackFile';
-import type { RolloutLease } from '../../../../operations/src/index';
-import { withOpenNodes } from '../../../../operations/src/migrations/fields';
-import { renamedVariable } from '../../../../operations/src/migrations/variables';
 import { REPOSITORY } from '../../../support/stack-files';
 import { folders } from '../../../support/typed-stacks';
 
@@ -29,40 +26,24 @@ describe('what users of format 1 have', () => {
     });
   });
 
-  function report(format: string, ...args: string[]) {
-    const env = { ...process.env, PROX_OPS_FORMAT: format };
+  function report(...args: string[]) {
     const command = [join(REPOSITORY, 'driver/bin/prox-ops.js'), 'report', ...args];
-    return spawnSync(process.execPath, command, { cwd: project, env, encoding: 'utf8' });
+    return spawnSync(process.execPath, command, { cwd: project, encoding: 'utf8' });
   }
 
-  function names(format: string) {
-    const { nodes } = JSON.parse(report(format, '--json').stdout);
+  function names() {
+    const { nodes } = JSON.parse(report('--json').stdout);
     return [...Object.keys(nodes[0].phases), ...nodes.map(({ outcome }: { outcome: string }) => outcome)];
   }
 
   it('includes event logs, which are shown with the current names', () => {
-    assert.deepEqual(names(''), ['preflight', 'last check', 'etcd quorum', 'locked', 'restored', 'unfinished']);
-  });
-
-  it('includes scripts and dashboards, which get their names with PROX_OPS_FORMAT=1', () => {
-    assert.deepEqual(names('1'), [...PHASES, ...OUTCOMES]);
-    assert.match(report('1', '--format', 'prometheus').stdout, /outcome="held"\} 1\n.*phase="turn"/s);
-    assert.match(report('one').stderr, /PROX_OPS_FORMAT: expected 1 or 2, found 'one'/);
+    assert.deepEqual(names(), ['preflight', 'last check', 'etcd quorum', 'locked', 'restored', 'unfinished']);
   });
 
   it('is listed also if another event log is damaged', () => {
-    const { stdout, stderr } = report('', '--list', '--json');
+    const { stdout, stderr } = report('--list', '--json');
     assert.equal(JSON.parse(stdout).length, 1);
     assert.match(stderr, /run a: line 1/);
-  });
-
-  it('includes scripts that read lease.open and lease.mates', () => {
-    const { open, mates } = withOpenNodes({ inProgress: [{ step: 'join' }, { step: 'reboot' }] } as RolloutLease);
-    assert.deepEqual([open, mates], [{ step: 'gate' }, [{ step: 'reboot' }]]);
-  });
-
-  it('includes workflows that set ROLL_GOES_ON', () => {
-    assert.equal(renamedVariable('ROLL_CAN_HAND_OVER', { ROLL_GOES_ON: 'true' }), 'true');
   });
 
   it('includes endpoints with a path', () => {

@@ -24,7 +24,7 @@ const KINDS = ['not built', 'destroyed', 'off', 'unreachable', 'host drained', '
 /** In the order of KINDS. `.` runs, `n` names the situation and runs, `R` names it and refuses. */
 const TABLE: Record<string, string[]> = {
   '. . R n R .': ['up'],
-  'R R R n R .': ['roll', 'upgrade'],
+  'R R R n R .': ['roll'],
   'R R R . R .': ['reboot', 'rollback'],
   'n n R . R .': ['abort'],
   'R R . . . .': ['secrets accept'],

@@ -1,12 +1,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
-import {
-  changeInPlace,
-  abortInPlace,
-  TalosError,
-  type InPlaceChange,
-  type InPlaceResult,
-} from '../../../../operations/src/index';
+import { TalosError } from '../../../../operations/src/index';
+import { changeInPlace, abortInPlace, type InPlaceChange, type InPlaceResult } from '../../support/inPlace';
 import { expectStepError } from '../../support/expectStepError';
 import { POOL } from '../../support/fakeLinstor';
 import { addressOf, RELEASE, World } from '../../support/world';

@@ -11,20 +11,6 @@ export type Schematics = Record<string, { id: string } | { trouble: string; hasN
 /** The installed system extensions of each node by name, or the error if they could not be read. */
 export type Extensions = Record<string, { extensions: Extension[] } | { trouble: string }>;
 
-/** @param addresses Talos API addresses by node name. */
-export async function installedSchematics(
-  access: ClusterAccess,
-  addresses: Record<string, string>,
-): Promise<Schematics> {
-  const found = await installedExtensions(access, addresses);
-  return Object.fromEntries(
-    Object.entries(found).map(([name, answer]) => [
-      name,
-      'trouble' in answer ? answer : schematicIn(answer.extensions),
-    ]),
-  );
-}
-
 export function schematicIn(extensions: Extension[]): Schematics[string] {
   const id = reportedSchematic(extensions);
   return id === undefined ? { trouble: 'Talos reports no schematic', hasNone: true } : { id };

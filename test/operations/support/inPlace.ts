@@ -1,15 +1,15 @@
-import type { RebootMode } from '../clients/talos.js';
-import { refusePendingInstallation } from '../methods/inPlace/bootEntry.js';
-import { Reboot, Upgrade, UpgradeRollback, type Installer } from '../methods/inPlace/inPlace.js';
-import { KubernetesUpdate, type KubernetesChange } from '../methods/inPlace/kubernetesInPlace.js';
-import { NodeSteps, type InPlaceOptions } from '../lifecycle/nodeSteps.js';
-import { requireLease } from '../lease/rolloutLease.js';
-import type { LifecycleInputs } from '../runtime/contract/contract.js';
-import { realReport } from '../step/step.js';
-import { changeNodes, type ChangeMethod, type Run } from '../procedure/changeNodes.js';
-import { driverSteps } from '../runtime/contract/table.js';
+import type { RebootMode } from '../../../operations/src/clients/talos';
+import { refusePendingInstallation } from '../../../operations/src/methods/inPlace/bootEntry';
+import { Reboot, Upgrade, UpgradeRollback, type Installer } from '../../../operations/src/methods/inPlace/inPlace';
+import { KubernetesUpdate, type KubernetesChange } from '../../../operations/src/methods/inPlace/kubernetesInPlace';
+import { NodeSteps, type InPlaceOptions } from '../../../operations/src/lifecycle/nodeSteps';
+import { requireLease } from '../../../operations/src/lease/rolloutLease';
+import type { LifecycleInputs } from '../../../operations/src/runtime/contract/contract';
+import { realReport } from '../../../operations/src/step/step';
+import { changeNodes, type ChangeMethod, type Run } from '../../../operations/src/procedure/changeNodes';
+import { driverSteps } from '../../../operations/src/runtime/contract/table';
 
-// The functions with which formats 1 and 2 changed a node in place. They throw if it stays out of service.
+// Runs one method through the procedure, without the driver. These functions throw if the node stays out of service.
 
 export type InPlaceChange =
   { kind: 'reboot'; mode: RebootMode } | { kind: 'upgrade'; image: string; previous: Installer };

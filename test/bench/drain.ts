@@ -3,14 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import {
-  KubernetesClient,
-  leave,
-  realClock,
-  stepSettings,
-  type LifecycleInputs,
-  type Session,
-} from '@prox-ops/operations';
+import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
+import { leave } from '@prox-ops/operations/migrations/storedProviders';
+import { realClock } from '@prox-ops/operations/runtime/time/clock';
+import { stepSettings } from '@prox-ops/operations/runtime/contract/settings';
+import { type LifecycleInputs } from '@prox-ops/operations/runtime/contract/contract';
+import { type Session } from '@prox-ops/operations/clients/session';
 import Table from 'cli-table3';
 import { ensureTools } from '../../tools/index';
 import { findBinaries, plan, Stage, type NodePlan } from '../lab/kubernetes/support';

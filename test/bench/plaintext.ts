@@ -1,5 +1,5 @@
 import Table from 'cli-table3';
-import { UNKNOWN } from '../../operations/src/index';
+import { UNKNOWN } from '../../operations/src/lifecycle/diff';
 import { secretIn } from '../../policies/support/secretScan';
 import config from '../../policies/config.json';
 import { EngineLab } from '../support/engine-lab';

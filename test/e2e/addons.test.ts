@@ -17,15 +17,12 @@ import {
 import { staleRecords } from '../../driver/features/orphans/dnsRecords';
 import type { Lease } from '../../operations/src/clients/kubernetesObjects';
 import { connect } from '../../operations/src/clients/session';
-import {
-  type Clock,
-  followFlux,
-  leave,
-  type LifecycleInputs,
-  realClock,
-  removeNode,
-  trustProxmoxCertificate,
-} from '../../operations/src/index';
+import { type Clock, type LifecycleInputs } from '../../operations/src/runtime/contract/contract';
+import { followFlux } from '../../operations/src/checks/flux';
+import { leave } from '../../operations/src/migrations/storedProviders';
+import { realClock } from '../../operations/src/runtime/time/clock';
+import { removeNode } from '../../operations/src/lifecycle/steps';
+import { trustProxmoxCertificate } from '../../operations/src/clients/proxmox/request';
 import { toLease } from '../../operations/src/lease/leaseRecord';
 import { storeOf } from '../../operations/src/storage/guard';
 import { longhorn, longhornVolume } from '../support/disk-storage';

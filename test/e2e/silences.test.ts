@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
-import { realClock } from '@prox-ops/operations';
+import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import { Alertmanager } from '../../driver/rollout/silences/alertmanager';
 import { NodeSilences } from '../../driver/rollout/silences/nodeSilences';
 import { serviceTransport, urlTransport } from '../../driver/rollout/silences/transport';

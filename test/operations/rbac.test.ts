@@ -6,7 +6,7 @@ import {
   type KubernetesPermission,
 } from '../../operations/src/clients/permissions';
 import { driverRoles } from '../../operations/src/clients/roles';
-import type { Kubernetes } from '../../operations/src/index';
+import type { Kubernetes } from '../../operations/src/clients/kubernetes';
 
 /** Never called. Each line must be a compiler error, so that no step can send such a request. */
 export function refusedByTheCompiler(kubernetes: Kubernetes): unknown[] {

@@ -1,4 +1,4 @@
-import type { Clock } from '@prox-ops/operations';
+import type { Clock } from '@prox-ops/operations/runtime/contract/contract';
 
 interface Timer {
   at: number;

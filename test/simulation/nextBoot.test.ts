@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { TalosError } from '@prox-ops/operations';
+import { TalosError } from '@prox-ops/operations/clients/talos';
 import type { RollRequest } from './request';
 import { Scenario } from './scenario';
 

@@ -1,4 +1,5 @@
-import { type ProxmoxClient, type TalosCli, TalosError } from '@prox-ops/operations';
+import { type ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { type TalosCli, TalosError } from '@prox-ops/operations/clients/talos';
 import type { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
 import type { ProxmoxVm } from '@prox-ops/operations/clients/proxmox/client';
 import type { AccessPorts } from '../../driver/engine/access/access';

@@ -1,4 +1,7 @@
-import { KubernetesError, LinstorUnreachable, ProxmoxError, TalosError } from '@prox-ops/operations';
+import { KubernetesError } from '@prox-ops/operations/clients/kubernetes';
+import { LinstorUnreachable } from '@prox-ops/operations/clients/linstor/client';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
+import { TalosError } from '@prox-ops/operations/clients/talos';
 import type { VirtualClock } from './clock';
 
 export type System = 'kubernetes' | 'talos' | 'proxmox' | 'linstor';

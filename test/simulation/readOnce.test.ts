@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { TalosCli } from '@prox-ops/operations';
+import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { SimulatedStack } from './engine/stack';
 import { Process } from './process';
 import { product } from './product';

@@ -1,4 +1,8 @@
-import { KubernetesUnreachable, ProxmoxError, StepError, TalosError, type ClusterAccess } from '@prox-ops/operations';
+import { KubernetesUnreachable } from '@prox-ops/operations/clients/kubernetes';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
+import { StepError } from '@prox-ops/operations/runtime/errors';
+import { TalosError } from '@prox-ops/operations/clients/talos';
+import { type ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import { runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';
 import type { RollOptions } from '../../driver/rollout/common/update';
 import type { FailedRelease } from '../../driver/plan/failedReleases';

@@ -1,4 +1,5 @@
-import { KubernetesError, TalosError } from '@prox-ops/operations';
+import { KubernetesError } from '@prox-ops/operations/clients/kubernetes';
+import { TalosError } from '@prox-ops/operations/clients/talos';
 import { answering, MINUTE, newVmOf, pulling, showing, type Wait, type Work } from './work';
 import { merge, type Any } from './world/apiServer';
 import type { World } from './world/world';

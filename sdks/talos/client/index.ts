@@ -1,5 +1,5 @@
 import * as pulumi from '@pulumi/pulumi';
-import type { ClientConfiguration } from '../types/index.js';
+import type { ClientConfiguration } from '../types/machine.js';
 import { invokeOptions } from '../utilities.js';
 
 export interface GetConfigurationArgs {

@@ -1,5 +1,5 @@
 import * as pulumi from '@pulumi/pulumi';
-import type { ClientConfiguration, MachineSecrets } from '../types/index.js';
+import type { ClientConfiguration, MachineSecrets } from '../types/machine.js';
 import { resourceOptions } from '../utilities.js';
 
 export interface SecretsArgs {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { EtcdView } from '@prox-ops/operations';
+import type { EtcdView } from '@prox-ops/operations/cluster/etcdView';
 import { etcdPathFindings } from '../../../driver/plan/rules/etcdPath';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { production } from '../../support/stack-files';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { ProxmoxSite } from '@prox-ops/operations';
+import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import {
   DATA_DISK_TYPE,
   IDENTITY_TYPE,

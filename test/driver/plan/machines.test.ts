@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { DEFAULT_SETTINGS, TalosError } from '@prox-ops/operations';
+import { DEFAULT_SETTINGS } from '@prox-ops/operations/runtime/contract/settings';
+import { TalosError } from '@prox-ops/operations/clients/talos';
 import { lostSettingFindings } from '@prox-ops/operations/preflight/rules/proxmox/lostSettings';
 import { liveOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { stringify } from 'yaml';

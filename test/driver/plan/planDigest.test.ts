@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { UNKNOWN } from '../../../operations/src/index';
+import { UNKNOWN } from '../../../operations/src/lifecycle/diff';
 import type { ResourceChange } from '../../../driver/engine/pulumi/changes';
 import { planDigest, isVmFullyKnown } from '../../../driver/plan/planDigest';
 import { VM_TYPE } from '../../../driver/engine/state/state';

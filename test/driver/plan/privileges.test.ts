@@ -8,7 +8,7 @@ import { readStackFile } from '../../../driver/stack/stackFile';
 import { Access } from '../../../lab/proxmox/access/access';
 import { DOCUMENTED, knownTo8 } from '../../../lab/proxmox/access/privileges';
 import { Faults } from '../../../lab/world/faults';
-import type { Memberships } from '../../../operations/src/index';
+import type { Memberships } from '../../../operations/src/clients/proxmox/memberships';
 import { REPOSITORY } from '../../support/stack-files';
 
 const TOKEN = 'prox-ops@pve!ci';

@@ -5,7 +5,7 @@ import { planFrom, plannedNode } from '../../../driver/plan/rollPlan';
 import { needNewVm } from '../../../config/planner/planner';
 import { reasonOf } from '../../../config/planner/reasons';
 import { whyOf } from '../../../driver/show/reasons';
-import { UNKNOWN } from '../../../operations/src/index';
+import { UNKNOWN } from '../../../operations/src/lifecycle/diff';
 import { planText } from '../../../driver/show/planView';
 import { planKeepsDisk } from '@prox-ops/operations/preflight/rules/storage/plannedFate';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { ProxmoxError } from '@prox-ops/operations';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
 import { noAccess } from '../../../driver/plan/rules/token';
 import { SimulatedStack } from '../../simulation/engine/stack';
 import type { Event } from '../../simulation/faults';

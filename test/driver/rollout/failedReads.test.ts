@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { ProxmoxError } from '@prox-ops/operations';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import type { NodeUpdateOptions } from '../../../driver/rollout/common/update';
 import type { Ports } from '../../simulation/ports';

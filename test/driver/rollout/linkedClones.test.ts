@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { Snapshot } from '@prox-ops/operations';
+import type { ClusterSnapshot as Snapshot } from '@prox-ops/operations/preflight/snapshot';
 import { validate } from '../../../config/validate';
 import { copyableNodes, linkableNodes } from '../../../driver/rollout/methods/linkedClones';
 import { twoHosts, type Edits } from '../../support/two-hosts';

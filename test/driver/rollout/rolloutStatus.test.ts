@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '@prox-ops/operations';
+import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { RolloutStatus } from '../../../driver/rollout/cluster/rolloutStatus';
 import { ExitCode } from '../../../driver/run/exit';
 import type { RunLog } from '../../../driver/run/runLog';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { RolloutLease } from '@prox-ops/operations';
+import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import type { ResourceChange } from '../../../driver/engine/pulumi/changes';
 import { CONFIGURATION_TYPE } from '../../../driver/engine/state/state';
 import { urgentConfigurations } from '../../../driver/rollout/cluster/urgentConfigurations';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { KubernetesUnreachable } from '@prox-ops/operations';
+import { KubernetesUnreachable } from '@prox-ops/operations/clients/kubernetes';
 import { CommandError, shownText } from '../../../driver/run/exit';
 
 describe('driver/run/exit: the text of an error that ends a command', () => {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { checksText } from '../../../driver/show/checks';
 import { podsCheck } from '../../../operations/src/checks/pods';
-import { skipped } from '../../../operations/src/cluster/check';
-import { runChecks, type Check } from '../../../operations/src/index';
+import { skipped, type Check } from '../../../operations/src/cluster/check';
+import { runChecks } from '../../../operations/src/checks/runner';
 import { LivedIn } from '../../operations/storage/livedIn';
 
 describe('the results of checks', () => {

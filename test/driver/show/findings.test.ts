@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { commandAfter } from '@prox-ops/operations/runtime/findings/ways';
 import { blockerLines, byCause, findingLines, loggedWarnings, preflightLine } from '../../../driver/show/findings';
-import type { NodeChange } from '../../../operations/src/index';
+import type { NodeChange } from '../../../operations/src/migrations/preflight';
 import { admitting, claiming, HOST, LivedIn } from '../../operations/storage/livedIn';
 import { deploy } from '../../operations/support/controllers';
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { upgradeSteps } from '../../../config/releases/upgradePath';
-import type { Extensions, NodeState } from '@prox-ops/operations';
+import type { Extensions } from '@prox-ops/operations/preflight/rules/versions/installed';
+import type { NodeState } from '@prox-ops/operations/node/status';
 import type { Pins } from '../../../config/shapes/pins';
 import type { StackConfig } from '../../../config/schema';
 import { compareVersions, type InstalledVersions } from '../../../driver/stack/versions';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { runEnvironment } from '@prox-ops/operations';
+import { runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';
 import { generations, killAt, setKey, talosVersions } from '../../support/engine-cluster';
 import type { EngineLab } from '../../support/engine-lab';
 import { assertInvariants } from '../../support/invariants';

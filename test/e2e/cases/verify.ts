@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { HealthReport } from '../../../operations/src/index';
+import type { HealthReport } from '../../../operations/src/checks/runner';
 import { editStack } from '../../support/engine-cluster';
 import type { EngineLab, Finished } from '../../support/engine-lab';
 import { assertInvariants } from '../../support/invariants';

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { runEnvironment } from '@prox-ops/operations';
+import { runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';
 import * as pulumi from '@pulumi/pulumi';
 import { Cluster } from '../../../components/index';
 import { rawStack, REPOSITORY } from '../../support/stack-files';

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
 import { httpTransport, LinstorClient } from '../../../operations/src/clients/linstor/client';
-import { leave, realClock, type StepContext } from '../../../operations/src/index';
+import { leave } from '../../../operations/src/migrations/storedProviders';
+import { realClock } from '../../../operations/src/runtime/time/clock';
+import { type StepContext } from '../../../operations/src/runtime/contract/contract';
 import { diskfulOf, faults, TARGET, unsettled } from '../../../operations/src/storage/linstor/rules';
 import { moveToSecondHost } from '../../operations/support/preflight';
 import { World } from '../../operations/support/world';

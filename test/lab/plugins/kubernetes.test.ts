@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { V1Node } from '@kubernetes/client-node';
-import { FIRST_CNI, helmRecords, prepareFirstRelease } from '../../../operations/src/index';
+import { FIRST_CNI, helmRecords, prepareFirstRelease } from '../../../operations/src/addOns/firstRelease';
 import { PROGRAMS } from '../../../lab/kubernetes/index.js';
 import { KUBELET_LABEL } from '../../../lab/kubernetes/names.js';
 import { KubernetesProvider } from '../../../lab/plugins/kubernetes/provider.js';

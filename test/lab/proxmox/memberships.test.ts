@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { ProxmoxMemberships } from '../../../operations/src/clients/proxmox/memberships';
 import type { ProxmoxWriter } from '../../../operations/src/clients/proxmox/writer';
-import { ProxmoxError } from '../../../operations/src/index';
+import { ProxmoxError } from '../../../operations/src/clients/proxmox/client';
 import { Lab } from './harness.js';
 
 describe('Proxmox: memberships of a VM', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { CHECKS, awaitHealthy, runChecks, type Check, type HealthReport } from '../../../operations/src/index';
+import { CHECKS, awaitHealthy, runChecks, type HealthReport } from '../../../operations/src/checks/runner';
+import { type Check, fail, pass, skipped } from '../../../operations/src/cluster/check';
 import { afterChange } from '../../../operations/src/checks/workloads';
-import { fail, pass, skipped } from '../../../operations/src/cluster/check';
 import { World } from '../support/world';
 import { contextOf, resultText } from './context';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { followFlux, type FluxObject } from '../../../operations/src/index';
+import { followFlux, type FluxObject } from '../../../operations/src/checks/flux';
 import { World } from '../support/world';
 
 const NAMESPACED = 'namespaces/flux-system';

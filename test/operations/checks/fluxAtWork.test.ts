@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { join, leave } from '../../../operations/src/index';
+import { join } from '../../../operations/src/lifecycle/steps';
+import { leave } from '../../../operations/src/migrations/storedProviders';
 import { fluxProblems } from '../../../operations/src/checks/flux';
 import { expectStepError } from '../support/expectStepError';
 import { World, type Run } from '../support/world';

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { join, KubernetesError, leave } from '../../../operations/src/index';
+import { join } from '../../../operations/src/lifecycle/steps';
+import { KubernetesError } from '../../../operations/src/clients/kubernetes';
+import { leave } from '../../../operations/src/migrations/storedProviders';
 import { expectStepError } from '../support/expectStepError';
 import { World, type Run } from '../support/world';
 

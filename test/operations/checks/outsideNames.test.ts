@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { join, leave } from '../../../operations/src/index';
+import { join, continueStep } from '../../../operations/src/lifecycle/steps';
+import { leave } from '../../../operations/src/migrations/storedProviders';
 import { readLeaseRecord } from '../../../operations/src/lease/leaseRecord';
-import { continueStep } from '../../../operations/src/lifecycle/steps';
 import { ClusterChecks } from '../../../operations/src/methods/settings/clusterChecks';
 import { expectStepError } from '../support/expectStepError';
 import { ended, FakeJobs } from '../support/fakeJobs';

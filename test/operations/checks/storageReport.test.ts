@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { storageProblemLines } from '../../../driver/features/rebuild/workloads';
-import { storageReport } from '../../../operations/src/index';
+import { storageReport } from '../../../operations/src/checks/storageReport';
 import { World } from '../support/world';
 
 describe('the report about replicated volumes', () => {

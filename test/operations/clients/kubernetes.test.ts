@@ -3,8 +3,7 @@ import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { Worker } from 'node:worker_threads';
-import { KubernetesClient } from '../../../operations/src/clients/kubernetes';
-import { KubernetesUnreachable } from '../../../operations/src/index';
+import { KubernetesClient, KubernetesUnreachable } from '../../../operations/src/clients/kubernetes';
 import { VirtualClock } from '../support/virtualClock';
 import { kubeconfigOf, localServer, type Handler } from './localServer';
 

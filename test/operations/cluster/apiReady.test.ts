@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { awaitApi } from '../../../operations/src/index';
+import { awaitApi } from '../../../operations/src/cluster/apiReady';
 import { VirtualClock } from '../support/virtualClock';
 
 describe('the Kubernetes API of a new cluster', () => {

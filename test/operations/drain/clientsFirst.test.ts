@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { leave } from '../../../operations/src/index';
+import { leave } from '../../../operations/src/migrations/storedProviders';
 import { claim, deploy, PODS } from '../support/controllers';
 import { change, cluster, preflight } from '../support/preflight';
 import type { World } from '../support/world';

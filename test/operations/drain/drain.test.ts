@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { KubernetesError } from '../../../operations/src/index';
+import { KubernetesError } from '../../../operations/src/clients/kubernetes';
 import { NodeSteps } from '../storage/nodeSteps';
 import { expectStepError } from '../support/expectStepError';
 import { LEASE, World } from '../support/world';

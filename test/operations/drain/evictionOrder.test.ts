@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { KubernetesError, leave } from '../../../operations/src/index';
+import { KubernetesError } from '../../../operations/src/clients/kubernetes';
+import { leave } from '../../../operations/src/migrations/storedProviders';
 import { claim, deploy, dnsPod, NO_NODE, of, PODS, STARTING } from '../support/controllers';
 import { expectStepError } from '../support/expectStepError';
 import { World } from '../support/world';

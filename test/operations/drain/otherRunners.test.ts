@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { KubernetesError } from '../../../operations/src/clients/kubernetes';
-import { keepDriversOff } from '../../../operations/src/index';
+import { keepDriversOff } from '../../../operations/src/drain/otherRunners';
 import { World } from '../support/world';
 
 describe('the handover of a run on a runner', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { renewDnsPods } from '../../../operations/src/drain/stayingPods';
-import { KubernetesError } from '../../../operations/src/index';
+import { KubernetesError } from '../../../operations/src/clients/kubernetes';
 import { continueStep } from '../../../operations/src/lifecycle/steps';
 import { dnsPod, of } from '../support/controllers';
 import { World } from '../support/world';

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { missingOfSnapshot, endRestoredRollout, fromLease } from '../../../operations/src/index';
+import { missingOfSnapshot, endRestoredRollout } from '../../../operations/src/etcd/afterSnapshotRestore';
+import { fromLease } from '../../../operations/src/lease/leaseRecord';
 import type { Lease } from '../../../operations/src/clients/kubernetesObjects';
 import { LEASE, World } from '../support/world';
 

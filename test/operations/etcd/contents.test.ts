@@ -5,7 +5,7 @@ import { EtcdCluster } from '../../../lab/talos/etcd/cluster.js';
 import { restoreSnapshot, takeSnapshot } from '../../../lab/talos/etcd/snapshot.js';
 import { EventLog } from '../../../lab/world/events.js';
 import type { KeyValue } from '../../../lab/world/world.js';
-import { readSnapshot } from '../../../operations/src/index';
+import { readSnapshot } from '../../../operations/src/etcd/contents';
 import { temporaryFolder } from '../../tools/fakes';
 
 const PEM = '-----BEGIN CERTIFICATE-----\nMIIB\nAAAA\n-----END CERTIFICATE-----';

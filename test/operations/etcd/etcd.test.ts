@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
-import { join, leave } from '../../../operations/src/index';
+import { join } from '../../../operations/src/lifecycle/steps';
+import { leave } from '../../../operations/src/migrations/storedProviders';
 import { expectStepError } from '../support/expectStepError';
 import { snapshotBytes } from '../support/fakeMachines';
 import { change, cluster, preflight } from '../support/preflight';

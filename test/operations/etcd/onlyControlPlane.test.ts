@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
-import { join, leave, runEnvironment, type LifecycleStep } from '../../../operations/src/index';
+import { join } from '../../../operations/src/lifecycle/steps';
+import { leave } from '../../../operations/src/migrations/storedProviders';
+import { runEnvironment } from '../../../operations/src/runtime/contract/runContext';
+import { type LifecycleStep } from '../../../operations/src/runtime/contract/contract';
 import { expectStepError } from '../support/expectStepError';
 import { snapshotBytes } from '../support/fakeMachines';
 import { World, type Run } from '../support/world';

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { recoverEtcd, TalosError } from '../../../operations/src/index';
+import { recoverEtcd } from '../../../operations/src/etcd/recoverEtcd';
+import { TalosError } from '../../../operations/src/clients/talos';
 import { VirtualClock } from '../support/virtualClock';
 
 type Answer = Error | undefined;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { saveSnapshot, type SavedSnapshot } from '../../../operations/src/index';
+import { saveSnapshot, type SavedSnapshot } from '../../../operations/src/etcd/saveSnapshot';
 import { temporaryFolder } from '../../tools/fakes';
 import { addressOf, World } from '../support/world';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { KubernetesError } from '../../../operations/src/index';
+import { KubernetesError } from '../../../operations/src/clients/kubernetes';
 import { fromLease } from '../../../operations/src/lease/leaseRecord';
 import { recordProgress, releaseLease } from '../../../operations/src/lease/rolloutLease';
 import type { Step } from '../../../operations/src/step/step';

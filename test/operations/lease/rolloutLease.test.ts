@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
-import { join, leave } from '../../../operations/src/index';
+import { join } from '../../../operations/src/lifecycle/steps';
+import { leave } from '../../../operations/src/migrations/storedProviders';
 import { expectStepError } from '../support/expectStepError';
 import { ended, FakeJobs } from '../support/fakeJobs';
 import { LEASE, World, type Run } from '../support/world';

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { join, leave, ProxmoxError } from '../../../operations/src/index';
+import { join } from '../../../operations/src/lifecycle/steps';
+import { leave } from '../../../operations/src/migrations/storedProviders';
+import { ProxmoxError } from '../../../operations/src/clients/proxmox/client';
 import { expectStepError } from '../support/expectStepError';
 import { CONTROL_PLANES, LEASE, World, WORKERS, type Run } from '../support/world';
 

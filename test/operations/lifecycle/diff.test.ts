@@ -1,14 +1,8 @@
 import assert from 'node:assert/strict';
-import {
-  announceReplacement,
-  diffBracket,
-  diffIdentity,
-  runEnvironment,
-  UNKNOWN,
-  type LifecycleStep,
-  type LifecycleInputs,
-} from '../../../operations/src/index';
-import { forgetAnnouncements } from '../../../operations/src/step/planRefusal';
+import { announceReplacement, forgetAnnouncements } from '../../../operations/src/step/planRefusal';
+import { diffStep as diffBracket, diffIdentity, UNKNOWN } from '../../../operations/src/lifecycle/diff';
+import { runEnvironment } from '../../../operations/src/runtime/contract/runContext';
+import { type LifecycleStep, type LifecycleInputs } from '../../../operations/src/runtime/contract/contract';
 import { World } from '../support/world';
 
 describe('the diff of a lifecycle resource', () => {

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { releaseOrphanLease, forgetOrphan, leave, type Remembered } from '../../../operations/src/index';
+import { releaseOrphanLease, forgetOrphan } from '../../../operations/src/lifecycle/steps';
+import { leave } from '../../../operations/src/migrations/storedProviders';
+import { type RecordOfGoneMachine as Remembered } from '../../../operations/src/lifecycle/forgetOrphan';
 import { expectStepError } from '../support/expectStepError';
 import { World, type Run } from '../support/world';
 

@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict';
-import { leave, repeatLeave, runEnvironment, TEARDOWN } from '../../../operations/src/index';
-import { refuseDeletedVm, refuseInterrupted, refuseUnreadLease } from '../../../operations/src/lifecycle/interrupted';
+import { leave } from '../../../operations/src/migrations/storedProviders';
+import {
+  repeatLeave,
+  refuseDeletedVm,
+  refuseInterrupted,
+  refuseUnreadLease,
+} from '../../../operations/src/lifecycle/interrupted';
+import { runEnvironment } from '../../../operations/src/runtime/contract/runContext';
+import { TEARDOWN } from '../../../operations/src/runtime/contract/teardown';
 import { expectStepError } from '../support/expectStepError';
 import { World } from '../support/world';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { leave } from '../../../operations/src/index';
+import { leave } from '../../../operations/src/migrations/storedProviders';
 import { expectStepError } from '../support/expectStepError';
 import { World, type Run } from '../support/world';
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { TalosError } from '../../../operations/src/clients/talos';
-import { leave, removeNode } from '../../../operations/src/index';
+import { leave } from '../../../operations/src/migrations/storedProviders';
+import { removeNode } from '../../../operations/src/lifecycle/steps';
 import { diffIdentity, diffStep } from '../../../operations/src/lifecycle/diff';
 import { awaitNewMachine } from '../../../operations/src/node/ownMachine';
 import type { LifecycleInputs } from '../../../operations/src/runtime/contract/contract';

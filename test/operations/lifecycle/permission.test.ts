@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { diffBracket, leave, runEnvironment, UNKNOWN } from '../../../operations/src/index';
+import { diffStep as diffBracket, UNKNOWN } from '../../../operations/src/lifecycle/diff';
+import { leave } from '../../../operations/src/migrations/storedProviders';
+import { runEnvironment } from '../../../operations/src/runtime/contract/runContext';
 import type { Harm } from '../../../operations/src/runtime/contract/permission';
 import { stepsOf } from '../../../operations/src/runtime/contract/table';
 import { forgetAnnouncements } from '../../../operations/src/step/planRefusal';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
-import type { LifecycleInputs } from '../../../operations/src/index';
+import type { LifecycleInputs } from '../../../operations/src/runtime/contract/contract';
 import * as operations from '../../../operations/src/index';
+import { runEnvironment } from '../../../operations/src/runtime/contract/runContext';
 import { forgetAnnouncements } from '../../../operations/src/step/planRefusal';
 
 describe('the package', () => {
@@ -60,7 +61,7 @@ describe('the provider of a lifecycle step', () => {
     });
 
     it('leaves them in the plan from which adopt makes state entries', async () => {
-      const env = operations.runEnvironment({ keepsAccessInInputs: true });
+      const env = runEnvironment({ keepsAccessInInputs: true });
       const news = withToken('first');
       assert.deepEqual(await operations.lifecycleProvider('drain', undefined, { env }).check(news, news), {
         inputs: news,

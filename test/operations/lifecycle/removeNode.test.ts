@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { leave, removeNode } from '../../../operations/src/index';
+import { leave } from '../../../operations/src/migrations/storedProviders';
+import { removeNode } from '../../../operations/src/lifecycle/steps';
 import { expectStepError } from '../support/expectStepError';
 import { World, type Run } from '../support/world';
 

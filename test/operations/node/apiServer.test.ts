@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
-import { join, leave, type LifecycleStep } from '../../../operations/src/index';
+import { join } from '../../../operations/src/lifecycle/steps';
+import { leave } from '../../../operations/src/migrations/storedProviders';
+import { type LifecycleStep } from '../../../operations/src/runtime/contract/contract';
 import { changeInPlace, changeKubernetes } from '../support/inPlace';
 import { expectStepError } from '../support/expectStepError';
 import { addressOf, RELEASE, World, type Run } from '../support/world';

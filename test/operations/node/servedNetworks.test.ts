@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { gpuCheck } from '../../../operations/src/checks/gpu';
-import { join, KubernetesError, leave } from '../../../operations/src/index';
+import { join } from '../../../operations/src/lifecycle/steps';
+import { KubernetesError } from '../../../operations/src/clients/kubernetes';
+import { leave } from '../../../operations/src/migrations/storedProviders';
 import { LivedIn } from '../storage/livedIn';
 import { deploy, of } from '../support/controllers';
 import { expectStepError } from '../support/expectStepError';

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { join, leave, removeNode } from '../../../operations/src/index';
+import { join, removeNode } from '../../../operations/src/lifecycle/steps';
+import { leave } from '../../../operations/src/migrations/storedProviders';
 import { deploy, NO_NODE, of, PODS, STARTING } from '../support/controllers';
 import { expectStepError } from '../support/expectStepError';
 import { World, type Run } from '../support/world';

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
-import { join, KubernetesError, leave, type LifecycleStep } from '../../../operations/src/index';
+import { join } from '../../../operations/src/lifecycle/steps';
+import { KubernetesError } from '../../../operations/src/clients/kubernetes';
+import { leave } from '../../../operations/src/migrations/storedProviders';
+import { type LifecycleStep } from '../../../operations/src/runtime/contract/contract';
 import { of, STARTING } from '../support/controllers';
 import { expectStepError } from '../support/expectStepError';
 import { World, type Run } from '../support/world';

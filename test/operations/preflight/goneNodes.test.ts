@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { leave, type NodeChange } from '../../../operations/src/index';
+import { leave } from '../../../operations/src/migrations/storedProviders';
+import { type NodeChange } from '../../../operations/src/migrations/preflight';
 import { admitting, LivedIn } from '../storage/livedIn';
 import { NodeSteps } from '../storage/nodeSteps';
 import { assertBlocks, change, cluster, codes, preflight } from '../support/preflight';

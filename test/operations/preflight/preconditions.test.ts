@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { findProblems } from '../../../operations/src/index';
+import { findProblems } from '../../../operations/src/migrations/preflight';
 import { listsOf, takeClusterSnapshot } from '../../../operations/src/preflight/snapshot';
 import { mismatchText } from '../../../operations/src/runtime/errors';
 import type { BlockerCode } from '../../../operations/src/runtime/findings/findingCodes';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { onlyOn } from '../storage/world';
-import { DEFAULT_SETTINGS, findProblems } from '../../../operations/src/index';
+import { DEFAULT_SETTINGS } from '../../../operations/src/runtime/contract/settings';
+import { findProblems } from '../../../operations/src/migrations/preflight';
 import { valueOf } from '../../../operations/src/runtime/read';
 import {
   NODES,

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
-import { join, leave, runEnvironment, type LifecycleStep } from '../../../operations/src/index';
+import { join } from '../../../operations/src/lifecycle/steps';
+import { leave } from '../../../operations/src/migrations/storedProviders';
+import { runEnvironment } from '../../../operations/src/runtime/contract/runContext';
+import { type LifecycleStep } from '../../../operations/src/runtime/contract/contract';
 import { abortInPlace, drainMember } from '../support/inPlace';
 import { decideLease, type LeaseRequest } from '../../../operations/src/lease/leaseDecision';
 import { fromLease, toLease, type NodeInProgress, type RolloutLease } from '../../../operations/src/lease/leaseRecord';

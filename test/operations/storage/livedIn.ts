@@ -1,14 +1,11 @@
 import assert from 'node:assert/strict';
 import { healthBeforeDrain } from '../../../operations/src/checks/healthBeforeDrain';
-import {
-  findProblems,
-  join,
-  leave,
-  ownChecks,
-  runChecks,
-  type Finding,
-  type NodeChange,
-} from '../../../operations/src/index';
+import { findProblems, type NodeChange } from '../../../operations/src/migrations/preflight';
+import { join } from '../../../operations/src/lifecycle/steps';
+import { leave } from '../../../operations/src/migrations/storedProviders';
+import { ownChecks } from '../../../operations/src/checks/own/ownChecks';
+import { runChecks } from '../../../operations/src/checks/runner';
+import { type PublishedFinding as Finding } from '../../../operations/src/runtime/findings/finding';
 import { takeClusterSnapshot } from '../../../operations/src/preflight/snapshot';
 import { expectStepError } from '../support/expectStepError';
 import { change, cluster, CONTROL_PLANES } from '../support/preflight';

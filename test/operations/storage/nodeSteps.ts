@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { join, leave, type LifecycleStep, type NodeTarget } from '../../../operations/src/index';
+import { join } from '../../../operations/src/lifecycle/steps';
+import { leave } from '../../../operations/src/migrations/storedProviders';
+import { type LifecycleStep, type NodeTarget } from '../../../operations/src/runtime/contract/contract';
 import type { Finding } from '../../../operations/src/runtime/findings/finding';
 import { readStorage } from '../../../operations/src/storage/guard';
 import { readView } from '../../../operations/src/storage/linstor/placement';

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { userVolumesCheck } from '../../../operations/src/checks/userVolumes';
-import { runChecks, stepSettings, type TalosVolume } from '../../../operations/src/index';
+import { runChecks } from '../../../operations/src/checks/runner';
+import { stepSettings } from '../../../operations/src/runtime/contract/settings';
+import { type TalosVolume } from '../../../operations/src/clients/talosOutput';
 import { setTaints } from '../../../operations/src/node/taints';
 import { LEASE } from '../support/world';
 import { admitting, LivedIn } from './livedIn';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { KubernetesError } from '../../../operations/src/index';
+import { KubernetesError } from '../../../operations/src/clients/kubernetes';
 import { StorageWorld } from '../storage/world';
 import { NodeSteps } from '../storage/nodeSteps';
 

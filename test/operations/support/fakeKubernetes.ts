@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { assertPermitted, type Verb } from '../../../operations/src/clients/permissions';
-import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../../../operations/src/index';
+import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../../../operations/src/clients/kubernetes';
 import type { VirtualClock } from './virtualClock';
 
 /* eslint-disable @typescript-eslint/no-explicit-any -- Kubernetes objects of any kind */

@@ -1,4 +1,4 @@
-import { LinstorUnreachable, type Linstor } from '../../../operations/src/index';
+import { LinstorUnreachable, type Linstor } from '../../../operations/src/clients/linstor/client';
 import type {
   LinstorDefinition,
   LinstorEntry,

@@ -1,18 +1,15 @@
 import { createHash } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
+import { TalosError, type Talos } from '../../../operations/src/clients/talos';
 import {
-  TalosError,
   type EtcdMember,
   type EtcdStatus,
   type MachineStatus,
-  type Memberships,
-  type Proxmox,
-  type ProxmoxSite,
-  type ProxmoxVm,
-  type Talos,
   type TalosVolume,
-  type VmMemberships,
-} from '../../../operations/src/index';
+} from '../../../operations/src/clients/talosOutput';
+import { type Memberships, type VmMemberships } from '../../../operations/src/clients/proxmox/memberships';
+import { type Proxmox, type ProxmoxVm } from '../../../operations/src/clients/proxmox/client';
+import { type ProxmoxSite } from '../../../operations/src/clients/proxmox/inventory';
 
 export interface FakeMachine {
   address: string;

@@ -1,11 +1,7 @@
 import assert from 'node:assert/strict';
-import {
-  findProblems,
-  DEFAULT_SETTINGS,
-  type Finding as PublishedFinding,
-  type PreflightRequest,
-  type NodeChange,
-} from '../../../operations/src/index';
+import { findProblems, type PreflightRequest, type NodeChange } from '../../../operations/src/migrations/preflight';
+import { DEFAULT_SETTINGS } from '../../../operations/src/runtime/contract/settings';
+import { type PublishedFinding } from '../../../operations/src/runtime/findings/finding';
 import { nodesOfHost } from '../../../operations/src/preflight/rules/cluster/host';
 import type { NodeTarget } from '../../../operations/src/runtime/contract/contract';
 import { takeClusterSnapshot, type ClusterSnapshot } from '../../../operations/src/preflight/snapshot';

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../operations/src/index';
+import type { Clock } from '../../../operations/src/runtime/contract/contract';
 
 interface Timer {
   at: number;

@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join as joinPath } from 'node:path';
-import { DEFAULT_SETTINGS, type LifecycleInputs, type StepContext } from '../../../operations/src/index';
+import { DEFAULT_SETTINGS } from '../../../operations/src/runtime/contract/settings';
+import { type LifecycleInputs, type StepContext } from '../../../operations/src/runtime/contract/contract';
 import type { Holder, Processes } from '../../../operations/src/runtime/processes/processes';
 import type { StepDeps } from '../../../operations/src/step/step';
 import { continueStep } from '../../../operations/src/lifecycle/steps';

@@ -2,7 +2,7 @@ import { ProxmoxMemberships } from '../../../operations/src/clients/proxmox/memb
 import { readCeph } from '../../../operations/src/clients/proxmox/ceph';
 import type { Proxmox } from '../../../operations/src/clients/proxmox/client';
 import type { ProxmoxWriter } from '../../../operations/src/clients/proxmox/writer';
-import { ProxmoxError } from '../../../operations/src/index';
+import { ProxmoxError } from '../../../operations/src/clients/proxmox/client';
 import type { Lab } from '../../lab/proxmox/harness';
 
 export type LabProxmox = Pick<Proxmox, 'vm' | 'memberships' | 'writer'> & Required<Pick<Proxmox, 'ceph'>>;

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { join, leave, type Memberships } from '../../../operations/src/index';
+import { join } from '../../../operations/src/lifecycle/steps';
+import { leave } from '../../../operations/src/migrations/storedProviders';
+import { type Memberships } from '../../../operations/src/clients/proxmox/memberships';
 import { World } from '../support/world';
 
 const SAVED: Memberships = {

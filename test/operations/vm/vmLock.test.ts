@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { lockWaitIn } from '../../../operations/src/clients/proxmox/locks';
-import { leave } from '../../../operations/src/index';
+import { leave } from '../../../operations/src/migrations/storedProviders';
 import { powerOff, powerOn, type Power } from '../../../operations/src/vm/machinePower';
 import { expectStepError } from '../support/expectStepError';
 import { change, cluster, preflight } from '../support/preflight';

@@ -1,4 +1,6 @@
-import { machines, ProxmoxWriter, realClock } from '@prox-ops/operations';
+import { machines } from '@prox-ops/operations/clients/proxmox/guests';
+import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
+import { realClock } from '@prox-ops/operations/runtime/time/clock';
 
 /*
  * Runs in the lab's network. Deletes every VM of Proxmox with its disks. With NODE and ID, it first creates what a restore of

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import type { TalosCli } from '@prox-ops/operations';
+import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { readDetails } from '@prox-ops/operations/clients/proxmox/details';
 import { readInventory } from '@prox-ops/operations/clients/proxmox/inventory';
 import { parse } from 'yaml';

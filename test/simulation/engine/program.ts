@@ -1,13 +1,10 @@
-import {
-  diffBracket,
-  LIFECYCLE,
-  lifecycleProvider,
-  lifecycleType,
-  runContext,
-  stepSettings,
-} from '@prox-ops/operations';
-import type { ClusterAccess, LifecycleInputs, LifecycleStep, RunContext } from '@prox-ops/operations';
-import { formerReleasesOf } from '@prox-ops/operations/lifecycle/diff';
+import { diffStep as diffBracket, formerReleasesOf } from '@prox-ops/operations/lifecycle/diff';
+import { LIFECYCLE, lifecycleType } from '@prox-ops/operations/runtime/contract/table';
+import { lifecycleProvider } from '@prox-ops/operations/lifecycle/providers';
+import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
+import { stepSettings } from '@prox-ops/operations/runtime/contract/settings';
+import type { ClusterAccess, LifecycleInputs, LifecycleStep } from '@prox-ops/operations/runtime/contract/contract';
+import type { RunContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { noteSuccessor } from '@prox-ops/operations/lifecycle/successors';
 import type { VmNeeds } from '@prox-ops/operations/runtime/contract/contract';
 import { OneByOne } from '@prox-ops/operations/methods/settings/oneByOne';
@@ -188,7 +185,7 @@ function identityProvider({ env }: ProviderHost): Provider {
       // The steps that delete the node learn here which machine follows.
       noteSuccessor({ node, needs: news['needs'] as VmNeeds | undefined });
       const differs = ['settings', 'node'].some((key) => JSON.stringify(olds[key]) !== JSON.stringify(news[key]));
-      return differs || runContext(env).ranBefore?.[node.name] ? 'update' : 'same';
+      return differs || runContext(env).nodes?.[node.name]?.ranBefore ? 'update' : 'same';
     },
     create: (inputs) => Promise.resolve({ id: String((inputs['node'] as { uuid: string }).uuid) }),
     update: (_inputs, olds) => Promise.resolve({ formerReleases: formerReleasesOf(olds as never, env) }),

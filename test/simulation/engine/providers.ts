@@ -1,4 +1,4 @@
-import { TalosError } from '@prox-ops/operations';
+import { TalosError } from '@prox-ops/operations/clients/talos';
 import { awaitConfiguredMachine, awaitNewMachine } from '@prox-ops/operations/node/ownMachine';
 import type { Clock } from '@prox-ops/operations/runtime/contract/contract';
 import { withRemedy } from '@prox-ops/operations/runtime/errors';

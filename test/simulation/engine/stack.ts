@@ -1,4 +1,4 @@
-import { runContext } from '@prox-ops/operations';
+import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { forgetAnnouncements } from '@prox-ops/operations/step/planRefusal';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';

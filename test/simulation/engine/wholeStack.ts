@@ -1,5 +1,8 @@
 import { createHash } from 'node:crypto';
-import { leave, type LifecycleInputs, type LifecycleStep, removeNode, runContext } from '@prox-ops/operations';
+import { leave } from '@prox-ops/operations/migrations/storedProviders';
+import { type LifecycleInputs, type LifecycleStep } from '@prox-ops/operations/runtime/contract/contract';
+import { removeNode } from '@prox-ops/operations/lifecycle/steps';
+import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 
 import type { ClusterPlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';

@@ -1,4 +1,5 @@
-import { ProxmoxClient, type Clock } from '@prox-ops/operations';
+import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
+import { type Clock } from '@prox-ops/operations/runtime/contract/contract';
 import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
 import { ROOT_API } from '../../../lab/proxmox/api.js';
 import { ProxmoxCluster } from '../../../lab/proxmox/cluster.js';

@@ -1,6 +1,6 @@
 import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import { giveOwnSystemDisk } from '@prox-ops/operations/vm/ownSystemDisk';
-import { realClock } from '@prox-ops/operations';
+import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import { nodeInRun, runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { findLeftoverDrive, type VmWithDrive, removeLeftoverDrive } from '@prox-ops/operations/vm/leftoverDrive';
 import { spellOutAio } from '@prox-ops/operations/vm/spelledOutAio';

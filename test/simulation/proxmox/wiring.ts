@@ -1,6 +1,6 @@
 import type { RequestOptions } from 'node:http';
 import { createRequire } from 'node:module';
-import { realClock } from '@prox-ops/operations';
+import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import { pluginClock } from '../../../lab/plugins/protocol/timing.js';
 import type { VirtualClock } from '../clock';
 import type { Hosts } from './hosts';

@@ -1,4 +1,4 @@
-import { KubernetesError } from '@prox-ops/operations';
+import { KubernetesError } from '@prox-ops/operations/clients/kubernetes';
 
 /* eslint-disable @typescript-eslint/no-explicit-any -- Kubernetes objects of any kind */
 export type Any = any;

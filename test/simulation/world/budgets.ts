@@ -1,4 +1,4 @@
-import { KubernetesError } from '@prox-ops/operations';
+import { KubernetesError } from '@prox-ops/operations/clients/kubernetes';
 import type { Any, ApiServer } from './apiServer';
 
 const BUDGETS = '/apis/policy/v1/poddisruptionbudgets';

@@ -1,13 +1,7 @@
-import {
-  KubernetesUnreachable,
-  LinstorUnreachable,
-  ProxmoxError,
-  TalosError,
-  type Kubernetes,
-  type Linstor,
-  type Proxmox,
-  type Talos,
-} from '@prox-ops/operations';
+import { KubernetesUnreachable, type Kubernetes } from '@prox-ops/operations/clients/kubernetes';
+import { LinstorUnreachable, type Linstor } from '@prox-ops/operations/clients/linstor/client';
+import { ProxmoxError, type Proxmox } from '@prox-ops/operations/clients/proxmox/client';
+import { TalosError, type Talos } from '@prox-ops/operations/clients/talos';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { checkNewSettings } from '../oneNodeFirst';
 import type { Process } from '../process';

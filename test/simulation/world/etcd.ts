@@ -1,4 +1,5 @@
-import { TalosError, type EtcdStatus } from '@prox-ops/operations';
+import { TalosError } from '@prox-ops/operations/clients/talos';
+import { type EtcdStatus } from '@prox-ops/operations/clients/talosOutput';
 import type { VirtualClock } from '../clock';
 
 interface Member {

@@ -1,4 +1,4 @@
-import { ProxmoxError } from '@prox-ops/operations';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
 import type { Process } from '../process';
 import type { Vm } from './vm';
 import type { World } from './world';

@@ -1,4 +1,8 @@
-import type { Kubernetes, Linstor, Proxmox, Session as Clients, Talos } from '@prox-ops/operations';
+import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
+import type { Linstor } from '@prox-ops/operations/clients/linstor/client';
+import type { Proxmox } from '@prox-ops/operations/clients/proxmox/client';
+import type { Session as Clients } from '@prox-ops/operations/clients/session';
+import type { Talos } from '@prox-ops/operations/clients/talos';
 
 export interface Session {
   kubernetes: Kubernetes;

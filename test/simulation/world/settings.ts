@@ -1,4 +1,4 @@
-import { TalosError } from '@prox-ops/operations';
+import { TalosError } from '@prox-ops/operations/clients/talos';
 import type { NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import type { VirtualClock } from '../clock';

@@ -1,4 +1,4 @@
-import type { Clock } from '@prox-ops/operations';
+import type { Clock } from '@prox-ops/operations/runtime/contract/contract';
 import type { StepDeps } from '@prox-ops/operations/step/step';
 import type { Processes } from '@prox-ops/operations/runtime/processes/processes';
 import type { Process } from '../process';

@@ -1,4 +1,4 @@
-import { KubernetesError } from '@prox-ops/operations';
+import { KubernetesError } from '@prox-ops/operations/clients/kubernetes';
 import type { VirtualClock } from '../clock';
 import type { Any, ApiServer } from './apiServer';
 import { Budgets, isReady } from './budgets';

@@ -1,4 +1,4 @@
-import type { ProxmoxSite } from '@prox-ops/operations';
+import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { ClusterPlan, NodePlan } from '../../../config/plan';
 import { VirtualClock } from '../clock';
 import { NO_TROUBLE, type Call, type Process, type Surroundings, type Trouble } from '../process';

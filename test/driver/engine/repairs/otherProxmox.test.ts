@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { type NodeTarget, TalosError } from '@prox-ops/operations';
+import { type NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
+import { TalosError } from '@prox-ops/operations/clients/talos';
 import { runningElsewhere } from '../../../../driver/engine/repairs/otherProxmox';
 
 describe('driver/engine/repairs/otherProxmox', () => {

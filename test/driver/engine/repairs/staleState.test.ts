@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describeMachine, type NodePlan } from '../../../../config/plan';
 import { staleFindings } from '../../../../driver/engine/repairs/staleState';
 import { VM_TYPE } from '../../../../driver/engine/state/state';
-import { ProxmoxError } from '@prox-ops/operations';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
 
 interface Machine {
   talos?: string;

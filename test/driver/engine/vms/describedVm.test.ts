@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { UNKNOWN } from '@prox-ops/operations';
+import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import { changedProperties } from '../../../../driver/engine/vms/appliedVm';
 import { asDescribed, withHeldVolume } from '../../../../driver/engine/vms/describedVm';
 import { DATA_DISK_TYPE, VM_TYPE } from '../../../../driver/engine/state/state';

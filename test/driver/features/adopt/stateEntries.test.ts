@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { UNKNOWN } from '@prox-ops/operations';
+import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import { stringify } from 'yaml';
 import { editedOutputs } from '../../../../driver/engine/state/deployment';
 import type { PlannedResource } from '../../../../driver/engine/pulumi/enginePlan';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { runContext } from '@prox-ops/operations';
+import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { projectContents } from '../../../../driver/features/backup/projectFiles';
 import { followReleases } from '../../../../driver/features/backup/releases';
 import { restore } from '../../../../driver/features/backup/restore';
@@ -112,13 +112,13 @@ describe('the project of a backup', () => {
       const notices: string[] = [];
       await previewRollbacks(project, stack, (text) => void notices.push(text));
       const { release } = (await stackConfig(stack)).nodes['lab-work-1'] ?? {};
-      return [release, runContext(stack.workspace.envVars).slots, notices.length];
+      return [release, runContext(stack.workspace.envVars).nodes?.['lab-work-1']?.slot, notices.length];
     };
     await checkOut('v1.13.0');
     const rollBack = () => setNodeSlot(project.stackFile, 'lab-work-1', 'a');
     await withRollbacks(project, () => undefined, rollBack, true);
     await checkOut('v1.13.0');
-    assert.deepEqual(await planned(), ['a', { 'lab-work-1': 'a' }, 1]);
+    assert.deepEqual(await planned(), ['a', 'a', 1]);
     assert.equal((await config()).nodes['lab-work-1']?.release, undefined);
     await checkOut('v1.13.1');
     assert.deepEqual(await planned(), [undefined, undefined, 0]);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { ProxmoxError } from '@prox-ops/operations';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
 import {
   danglingSettings,
   refuseUndeletable,

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { ProxmoxError, type ProxmoxClient } from '@prox-ops/operations';
+import { ProxmoxError, type ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { gatherProxmox } from '../../../../driver/features/orphans/gather';
 
 const ONE_HOST: Record<string, unknown> = {

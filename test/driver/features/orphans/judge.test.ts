@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import type { Evidence } from '../../../../driver/features/orphans/evidence';
 import { judgeLeftovers } from '../../../../driver/features/orphans/judge';
 import type { OwnedByStack } from '../../../../driver/features/orphans/own';
-import { holderTags } from '../../../../operations/src/index';
+import { holderTags } from '../../../../operations/src/dataDisk/holder';
 import { evidence as nothingBut, file, guest, image, OWN } from '../../../support/orphans';
 import { spareVm } from '../../../../operations/src/dataDisk/earlierDisk';
 import { ownershipTag } from '@prox-ops/operations/clients/proxmox/ownershipTag';

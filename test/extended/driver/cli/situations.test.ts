@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { ProxmoxError } from '@prox-ops/operations';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
 import type { Command } from 'commander';
 import { upText } from '../../../../driver/cli/commands/up';
 import { pathOf } from '../../../../driver/cli/examples';

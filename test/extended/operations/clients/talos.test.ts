@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { TalosCli } from '../../../../operations/src/clients/talos';
-import { TalosError } from '../../../../operations/src/index';
+import { TalosCli, TalosError } from '../../../../operations/src/clients/talos';
 import {
   parseDataDisk,
   parseEtcdStatus,

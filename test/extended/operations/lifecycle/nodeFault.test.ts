@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
-import { join, leave } from '../../../../operations/src/index';
+import { join } from '../../../../operations/src/lifecycle/steps';
+import { leave } from '../../../../operations/src/migrations/storedProviders';
 import { expectStepError } from '../../../operations/support/expectStepError';
 import { World, type Run } from '../../../operations/support/world';
 

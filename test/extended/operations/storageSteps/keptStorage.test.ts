@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { KubernetesError, leave, type LifecycleInputs } from '../../../../operations/src/index';
+import { KubernetesError } from '../../../../operations/src/clients/kubernetes';
+import { leave } from '../../../../operations/src/migrations/storedProviders';
+import { type LifecycleInputs } from '../../../../operations/src/runtime/contract/contract';
 import { ProxmoxError } from '../../../../operations/src/clients/proxmox/client';
 import { repeatLeave } from '../../../../operations/src/lifecycle/interrupted';
 import { StorageWorld } from '../../../operations/storage/world';

@@ -1,4 +1,5 @@
-import { KubernetesError, TalosError } from '@prox-ops/operations';
+import { KubernetesError } from '@prox-ops/operations/clients/kubernetes';
+import { TalosError } from '@prox-ops/operations/clients/talos';
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { EtcdStatus } from '@prox-ops/operations/clients/talosOutput';
 import type { Cause } from '@prox-ops/operations/diagnosis/cause';

@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
-import { httpTransport, LinstorClient, parseEntries } from '../../../../operations/src/clients/linstor/client';
-import { LinstorError, LinstorUnreachable } from '../../../../operations/src/index';
+import {
+  httpTransport,
+  LinstorClient,
+  parseEntries,
+  LinstorError,
+  LinstorUnreachable,
+} from '../../../../operations/src/clients/linstor/client';
 import { localServer } from '../localServer';
 
 describe('LINSTOR client', () => {

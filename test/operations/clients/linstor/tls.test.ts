@@ -5,7 +5,9 @@ import { FASTEST } from '../../../../lab/world/durations';
 import { EventLog } from '../../../../lab/world/events';
 import { Faults } from '../../../../lab/world/faults';
 import { createAuthority, issue, type Authority } from '../../../../lab/world/certificates';
-import { LinstorClient, linstorTransport, type Kubernetes } from '../../../../operations/src/index';
+import { LinstorClient } from '../../../../operations/src/clients/linstor/client';
+import { linstorTransport } from '../../../../operations/src/clients/session';
+import { type Kubernetes } from '../../../../operations/src/clients/kubernetes';
 import { testAddress, testNetwork } from '../../../support/network';
 
 const ADDRESS = testAddress(104, '0.9');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
-import { TalosError } from '../../../../operations/src/index';
+import { TalosError } from '../../../../operations/src/clients/talos';
 import { changeInPlace, abortInPlace, type InPlaceChange, type InPlaceResult } from '../../support/inPlace';
 import { expectStepError } from '../../support/expectStepError';
 import { POOL } from '../../support/fakeLinstor';

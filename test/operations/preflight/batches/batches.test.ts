@@ -1,14 +1,14 @@
 import type { Budget, Pod, Node } from '../../../../operations/src/clients/kubernetesObjects';
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
+import { DEFAULT_SETTINGS } from '../../../../operations/src/runtime/contract/settings';
 import {
-  DEFAULT_SETTINGS,
   formBatches,
   nextBatch,
   type PreflightRequest,
-  type Snapshot,
   type NodeChange,
-} from '../../../../operations/src/index';
+} from '../../../../operations/src/migrations/preflight';
+import { type ClusterSnapshot as Snapshot } from '../../../../operations/src/preflight/snapshot';
 import { LinstorSystem } from '../../../../operations/src/storage/linstor/linstor';
 import { isDiskful } from '../../../../operations/src/storage/linstor/rules';
 import type { KubernetesState } from '../../../../operations/src/preflight/snapshot';

@@ -1,12 +1,8 @@
 import assert from 'node:assert/strict';
-import {
-  type ClusterAccess,
-  DEFAULT_SETTINGS,
-  type RunContext,
-  runEnvironment,
-} from '../../../../operations/src/index';
+import { type ClusterAccess } from '../../../../operations/src/runtime/contract/contract';
+import { DEFAULT_SETTINGS, guardedPools } from '../../../../operations/src/runtime/contract/settings';
+import { type RunContext, runEnvironment } from '../../../../operations/src/runtime/contract/runContext';
 import { forgetAnnouncements, noteGuard, refuseUnguarded } from '../../../../operations/src/step/planRefusal';
-import { guardedPools } from '../../../../operations/src/runtime/contract/settings';
 import { withStepSettings } from '../../../../operations/src/step/step';
 import { World } from '../../support/world';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { join } from '../../../../operations/src/index';
+import { join } from '../../../../operations/src/lifecycle/steps';
 import { expectStepError } from '../../support/expectStepError';
 import { World } from '../../support/world';
 import { NodeSteps } from '../../storage/nodeSteps';

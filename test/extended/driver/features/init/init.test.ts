@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ProxmoxClient } from '@prox-ops/operations';
+import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { newestContract } from '../../../../../config/releases/contract';
 import { planCluster } from '../../../../../config/plan';
 import { checkProxmox } from '../../../../../driver/features/init/checks';

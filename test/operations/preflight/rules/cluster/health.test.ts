@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { DEFAULT_SETTINGS } from '../../../../../operations/src/index';
+import { DEFAULT_SETTINGS } from '../../../../../operations/src/runtime/contract/settings';
 import { healthBeforeDrain } from '../../../../../operations/src/checks/healthBeforeDrain';
 import { healthFindings } from '../../../../../operations/src/preflight/rules/cluster/health';
 import { World } from '../../../support/world';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { DEFAULT_SETTINGS } from '../../../../../operations/src/index';
+import { DEFAULT_SETTINGS } from '../../../../../operations/src/runtime/contract/settings';
 import { takeClusterSnapshot, withBootProblems } from '../../../../../operations/src/preflight/snapshot';
 import {
   assertBlocks,

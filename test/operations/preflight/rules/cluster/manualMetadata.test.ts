@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { NodeChange } from '../../../../../operations/src/index';
+import type { NodeChange } from '../../../../../operations/src/migrations/preflight';
 import { change, cluster, preflight } from '../../../support/preflight';
 import type { World } from '../../../support/world';
 

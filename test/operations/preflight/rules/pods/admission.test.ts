@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
-import { admissionFindings, DEFAULT_SETTINGS, KubernetesError, leave } from '../../../../../operations/src/index';
+import { admissionFindings } from '../../../../../operations/src/migrations/preflight';
+import { DEFAULT_SETTINGS } from '../../../../../operations/src/runtime/contract/settings';
+import { KubernetesError } from '../../../../../operations/src/clients/kubernetes';
+import { leave } from '../../../../../operations/src/migrations/storedProviders';
 import { valueOf } from '../../../../../operations/src/runtime/read';
 import { deploy, of, PODS } from '../../../support/controllers';
 import { change, cluster, snapshotOf } from '../../../support/preflight';

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
-import { DEFAULT_SETTINGS, KubernetesError, leave, type NodeChange } from '../../../../../operations/src/index';
+import { DEFAULT_SETTINGS } from '../../../../../operations/src/runtime/contract/settings';
+import { KubernetesError } from '../../../../../operations/src/clients/kubernetes';
+import { leave } from '../../../../../operations/src/migrations/storedProviders';
+import { type NodeChange } from '../../../../../operations/src/migrations/preflight';
 import type { BootNeed, Settings, StepContext } from '../../../../../operations/src/runtime/contract/contract';
 import { deploy, of, STARTING } from '../../../support/controllers';
 import { expectStepError } from '../../../support/expectStepError';

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { DEFAULT_SETTINGS, join, leave } from '../../../../../operations/src/index';
+import { DEFAULT_SETTINGS } from '../../../../../operations/src/runtime/contract/settings';
+import { join } from '../../../../../operations/src/lifecycle/steps';
+import { leave } from '../../../../../operations/src/migrations/storedProviders';
 import { noteSuccessor, successorOf } from '../../../../../operations/src/lifecycle/successors';
 import { onlyOn } from '../../../storage/world';
 import { claim, deploy, dnsPod, of, STARTING } from '../../../support/controllers';

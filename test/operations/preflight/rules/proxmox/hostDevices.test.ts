@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { leave } from '../../../../../operations/src/index';
+import { leave } from '../../../../../operations/src/migrations/storedProviders';
 import { SettingsChange } from '../../../../../operations/src/methods/settings/settingsChange';
 import { expectStepError } from '../../../support/expectStepError';
 import { assertBlocks, change, cluster, preflight } from '../../../support/preflight';

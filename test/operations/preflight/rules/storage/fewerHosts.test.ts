@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { DEFAULT_SETTINGS } from '../../../../../operations/src/index';
+import { DEFAULT_SETTINGS } from '../../../../../operations/src/runtime/contract/settings';
 import { hostConflict } from '../../../../../operations/src/preflight/batches/batchStorage';
 import { failoverFindings } from '../../../../../operations/src/preflight/rules/proxmox/failover';
 import { fewerHostsFindings } from '../../../../../operations/src/preflight/rules/storage/fewerHosts';

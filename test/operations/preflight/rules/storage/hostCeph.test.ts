@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { HostCeph } from '../../../../../operations/src/clients/proxmox/ceph';
-import { leave, ProxmoxError } from '../../../../../operations/src/index';
+import { leave } from '../../../../../operations/src/migrations/storedProviders';
+import { ProxmoxError } from '../../../../../operations/src/clients/proxmox/client';
 import { cephBeforeDelete, cephBeforeHostDrain } from '../../../../../operations/src/preflight/rules/storage/hostCeph';
 import type { Finding } from '../../../../../operations/src/runtime/findings/finding';
 import { Lab } from '../../../../lab/proxmox/harness';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { PreflightRequest, NodeChange } from '../../../../../operations/src/index';
+import type { PreflightRequest, NodeChange } from '../../../../../operations/src/migrations/preflight';
 import { assertBlocks, blockers, budget, cluster, NODES, preflight, change } from '../../../support/preflight';
 import type { World } from '../../../support/world';
 

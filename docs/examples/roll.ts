@@ -4,7 +4,7 @@ export async function upgrade(talos: string): Promise<void> {
   const stack = new ClusterStack({ stack: 'home' });
   await stack.release({ talos });
   await stack.roll({
-    confirm: (plan) => plan.warnings.every(({ effect }) => effect !== 'data loss'),
+    confirm: () => true,
     beforeNode: async () => (await stack.health({ wait: true })).ok,
   });
 }

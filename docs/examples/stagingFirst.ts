@@ -18,14 +18,15 @@ async function upgrade(name: string, url: string): Promise<void> {
     signal: stop.signal,
     confirm: (plan) => {
       console.log(plan.text);
-      return plan.warnings.every(({ effect }) => effect !== 'data loss');
+      return true;
     },
     beforeNode: () => answers(url),
     onEvent: (event) => {
       if (event.type === 'node.finished') console.log(`${name}: ${event.node} is ${event.outcome}`);
     },
   });
-  if (result.outcome === 'paused') throw new Error(`${name} is not finished. ${result.message}`);
+  if (result.outcome === 'paused' || result.outcome === 'incomplete')
+    throw new Error(`${name} is not finished. ${result.message}`);
   // No further node follows the last one, so beforeNode has not checked it.
   if (!(await answers(url))) throw new Error(`${url} does not answer after the upgrade of ${name}.`);
 }

@@ -1,9 +1,9 @@
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { z } from 'zod';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
-import { privateFolder } from '@prox-ops/operations/runtime/files/privateFolder';
+import { rebuildRecordFile } from '../../../config/run/rebuildRecord';
 import { CommandError } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
 
@@ -38,7 +38,7 @@ export class RecordFile {
   readonly path: string;
 
   constructor(project: string, stack: string) {
-    this.path = join(privateFolder(project), 'rebuild', `${stack}.json`);
+    this.path = rebuildRecordFile(project, stack);
   }
 
   /**

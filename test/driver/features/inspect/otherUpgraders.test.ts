@@ -48,9 +48,14 @@ describe('another upgrader in the cluster', () => {
     assert.match(found?.next?.text ?? '', /kubectl annotate talosupgrade home tuppr\S+\/suspend=true$/);
   });
 
-  it('is only named without a release, with the same release, or for the other part', async () => {
+  it('is only named without a release, or for the other part', async () => {
     tuppr('talos', NEXT.talos);
-    for (const target of [{}, NEXT, NEXT_KUBERNETES]) assert.deepEqual(await severities(target), WARNS);
+    for (const target of [{}, NEXT_KUBERNETES]) assert.deepEqual(await severities(target), WARNS);
+  });
+
+  it('blocks the release that it installs, too, because two nodes could be down at once', async () => {
+    tuppr('talos', NEXT.talos);
+    assert.deepEqual(await severities(NEXT), BLOCKS);
   });
 
   it('blocks a release of Kubernetes, too', async () => {

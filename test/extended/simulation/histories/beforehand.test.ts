@@ -132,6 +132,19 @@ describe('what prox-ops says before a change', () => {
     assert.deepEqual(await codes('warnings'), []);
   });
 
+  it('blocks a taint that would delete a database in an emptyDir, until that loss is named', async () => {
+    await ops('roll');
+    const { api } = site.site.world;
+    const { metadata } = api.all('/api/v1/pods').find(({ spec }) => spec?.nodeName === 'w1')!;
+    const volumeMounts = [{ name: 'db', mountPath: '/var/lib/mysql' }];
+    const spec = { volumes: [{ name: 'db', emptyDir: {} }], containers: [{ name: 'main', volumeMounts }] };
+    api.change(`/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`, { spec });
+    taint('w1', 'NoExecute');
+    assert.deepEqual(await codes('blockers'), ['empty-dir-data-lost']);
+    set('rollout.expendableVolumes', [`emptyDir:${metadata.namespace}/*`]);
+    assert.deepEqual(await codes('blockers'), []);
+  });
+
   it('names a pod that tolerates a taint only for a while', async () => {
     await ops('roll');
     const { api } = site.site.world;

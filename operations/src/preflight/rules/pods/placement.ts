@@ -11,6 +11,7 @@ import { Scene, type SceneObjects } from '../../../scheduler/scene.js';
 import { claimElsewhere } from '../../../scheduler/volumeFilters.js';
 import { podController, workloadOf } from '../../../workloads/objects.js';
 import { byWorkload } from '../../../workloads/replicas.js';
+import { emptyDirLosses } from '../storage/lostEmptyDirs.js';
 import { isRecreated, withoutPods } from './pods.js';
 
 const { warning } = findingsAbout('scheduling');
@@ -40,6 +41,7 @@ export function placementFindings(edits: Map<string, NodeEdit>, state: SceneObje
     const homeless = unwanted.filter((pod) => isRecreated(pod) && !isDaemon(pod) && fitOf(pod, emptied).length === 0);
     const others = stopped.filter((pod) => !homeless.includes(pod));
     return [
+      ...emptyDirLosses(before, stopped, {}),
       ...[...byWorkload(homeless).values()].map(([pod]) => withoutNode(name, pod!, stopped.includes(pod!), emptied)),
       ...(others.length > 0 ? [stoppedAtOnce(name, others)] : []),
     ];

@@ -98,7 +98,8 @@ export function upgraderFindings(changes: NodeChange[], nodes: Node[], upgraders
     if (upgraded.length === 0 || isIdle) return [];
     const undone = upgraded.filter(({ gets, wanted }) => wanted !== undefined && !isSame(gets, wanted));
     const [first] = undone;
-    if (!first) return namedUpgrader(upgrader);
+    // With the same release, it upgrades these nodes, too. Two nodes that are away at once can cost etcd's quorum.
+    if (!first) return { ...namedUpgrader(upgrader), severity: 'blocker' };
     const names = named([...new Set(undone.map(({ name }) => name))]);
     return blocker('other-upgrader-disagrees', {
       object,
@@ -110,7 +111,7 @@ export function upgraderFindings(changes: NodeChange[], nodes: Node[], upgraders
   });
 }
 
-/** The warning about an upgrader that wants no other release than ours, as far as is known. */
+/** About an upgrader that wants no other release than ours, as far as is known. */
 export function namedUpgrader(upgrader: OtherUpgrader): Finding {
   const { controller, object, of, version, isIdle } = upgrader;
   const when = isIdle ? ' once it is resumed' : '';

@@ -8,20 +8,17 @@ export function runningCommandOf(name: string, options: Record<string, Value>): 
   const flagsOf = (...keys: string[]): string[] => keys.flatMap((key) => flagFor(key, options[key]));
   const stackFlags = flagsOf(...Object.keys(options).filter((key) => key === 'stack' || key === 'cwd'));
   // The flags of an unattended run are those of its timer, and not what its owner would type.
-  if (!['roll', 'plan', 'upgrade'].includes(name) || options['unattended'] === true) return { name, stackFlags };
-  const consentFlags = [
-    ...(name === 'upgrade' ? ['--strategy in-place'] : []),
-    ...flagsOf(
-      'strategy',
-      'approveMajor',
-      'set',
-      'parallel',
-      'suspendFlux',
-      'skipBackup',
-      'policyPack',
-      'skipPolicies',
-    ),
-  ];
+  if (!['roll', 'plan'].includes(name) || options['unattended'] === true) return { name, stackFlags };
+  const consentFlags = flagsOf(
+    'strategy',
+    'approveMajor',
+    'set',
+    'parallel',
+    'suspendFlux',
+    'skipBackup',
+    'policyPack',
+    'skipPolicies',
+  );
   return { name, stackFlags, consentFlags, nodeFlags: flagsOf('nodes', 'replace', 'role', 'maxNodes') };
 }
 

@@ -20,7 +20,7 @@ const STEPS = {
     const { address, read } = await findArchive(place);
     const { etcd } = await unpackArchive(() => decrypt(read(), key, address), address);
     await writePrivately(join(folder, 'etcd.db'), etcd.read());
-    await require('@prox-ops/operations').readSnapshot(join(folder, 'etcd.db'));
+    await require('@prox-ops/operations/etcd/contents').readSnapshot(join(folder, 'etcd.db'));
   },
 };
 

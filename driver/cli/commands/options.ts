@@ -26,7 +26,7 @@ export interface RunOptions extends CommonOptions {
 }
 
 /** These make the cluster match the stack file, or prepare a shell for that. */
-const APPLIES_STACK_FILE = /^(up|roll|upgrade|reboot|rollback|rebuild|destroy|orphans|env|ci roll)$/;
+const APPLIES_STACK_FILE = /^(up|roll|reboot|rollback|rebuild|destroy|orphans|env|ci roll)$/;
 
 export function projectFrom(options: CommonOptions): Project {
   const project = findProject(options.cwd ?? process.cwd(), options.stack);

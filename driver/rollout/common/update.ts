@@ -58,8 +58,6 @@ export interface NodeUpdateOptions {
 }
 
 export interface RollOptions extends NodeUpdateOptions, PlanOptions {
-  /** The command that the user ran. Default: roll. */
-  command?: string;
   /** The preview that `up` has just made, and the `updateDigest` of what it has read. */
   previewed?: { plan: RollPlan; digest: string } | undefined;
   /** Replace these nodes even if they are up to date. */

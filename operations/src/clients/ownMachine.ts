@@ -5,7 +5,6 @@ import { UnexpectedOutput } from './talosOutput.js';
 /** What is needed to find the machine of a node, and to recognize it. */
 export type NodeMachine = Pick<NodeTarget, 'name' | 'address' | 'uuid' | 'metal'>;
 
-/** Only a client that a program has written for an earlier release lacks these. Its machines are not compared. */
 export type MachineIdentifier = Pick<Talos, 'systemUuid' | 'specs'>;
 
 /** What the firmware of many boards reports if its maker has set no UUID. */
@@ -31,7 +30,6 @@ export function isUuidOf({ uuid, metal }: Pick<NodeMachine, 'uuid' | 'metal'>, f
  * @throws TalosError or UnexpectedOutput if no machine answers, or one of another cluster.
  */
 export async function otherMachineAt(talos: MachineIdentifier, node: NodeMachine): Promise<string | undefined> {
-  if (!talos.systemUuid) return undefined;
   const found = await talos.systemUuid(node.address).catch((error: unknown) => {
     if (node.metal && error instanceof UnexpectedOutput) return '';
     throw error;
@@ -39,6 +37,6 @@ export async function otherMachineAt(talos: MachineIdentifier, node: NodeMachine
   if (isUuidOf(node, found)) return undefined;
   if (!node.metal || ![found, node.uuid].some((uuid) => PLACEHOLDER.test(uuid))) return found;
   // Without a unique UUID, a physical machine is known by our certificate and by the name that its kubelet has.
-  const [own] = (await talos.specs?.(node.address, 'nodename')) ?? [];
+  const [own] = await talos.specs(node.address, 'nodename');
   return own?.['nodename'] === node.name ? undefined : found;
 }

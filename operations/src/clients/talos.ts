@@ -72,16 +72,16 @@ export type Talos = Omit<
   | 'readFile'
   | 'recoverEtcd'
   | 'secretsOf'
-  | 'specs'
-  | 'systemUuid'
   | 'usedBytes'
   | 'watchStatus'
 > &
-  Partial<Pick<TalosCli, 'specs' | 'systemUuid' | 'watchStatus'>>;
+  Partial<Pick<TalosCli, 'watchStatus'>>;
 
 /** The part of the Talos API that starts etcd from a snapshot. */
-export type EtcdRecoverer = Pick<TalosCli, 'machineStatus' | 'recoverEtcd' | 'etcdMembers' | 'serviceState'> &
-  Pick<Talos, 'specs' | 'systemUuid'>;
+export type EtcdRecoverer = Pick<
+  TalosCli,
+  'machineStatus' | 'recoverEtcd' | 'etcdMembers' | 'serviceState' | 'specs' | 'systemUuid'
+>;
 
 /**
  * Runs talosctl, which supports all versions of the protocol. It has no timeout for nodes that accept a connection but

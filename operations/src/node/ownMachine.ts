@@ -147,7 +147,7 @@ export async function refuseMovedMachine(step: Step): Promise<void> {
   const reported = listed && reportedBoot(listed) !== undefined ? talosAddress(listed) : undefined;
   if (reported === undefined || reported === node.address) return;
   // Its kubelet may always use another network.
-  const links = (await session.talos.specs?.(reported, 'addresses').catch(() => [])) ?? [];
+  const links = await session.talos.specs(reported, 'addresses').catch(() => []);
   if (links.length > 0 && !links.some(({ address }) => String(address).startsWith(`${node.address}/`)))
     throw new NotAtItsAddress(`${node.name} has booted with the address ${reported} instead of ${node.address}.`);
 }

@@ -14,8 +14,6 @@ export type NodeAction =
 
 export interface WithAction {
   action: NodeAction;
-  /** Only in the form that the package exports (migrations/preflight.ts): the node keeps its VM, whatever the action says. */
-  keepsVm?: true;
 }
 
 /** Whether it changes settings, and no release. */
@@ -25,12 +23,12 @@ export function changesSettings({ action }: Partial<WithAction>): boolean {
 
 /** Whether the node keeps its VM and its disks. */
 export function keepsVm(change: Partial<WithAction>): boolean {
-  return change.keepsVm ?? (changesSettings(change) || change.action === 'upgrade' || change.action === 'kubernetes');
+  return changesSettings(change) || change.action === 'upgrade' || change.action === 'kubernetes';
 }
 
 /** Whether the VM is deleted, and the node gets a new one. */
-export function replacesVm(change: WithAction): boolean {
-  return (change.action === 'replace' || change.action === 'roll back') && !keepsVm(change);
+export function replacesVm({ action }: WithAction): boolean {
+  return action === 'replace' || action === 'roll back';
 }
 
 /** Whether a VM is created for the node. */

@@ -61,10 +61,7 @@ export interface NodeChange extends WithAction {
 }
 
 /** What rules need of a node's change, so that both a plan and a step can ask them. */
-export type ChangeForRules = Pick<
-  NodeChange,
-  'name' | 'role' | 'address' | 'vmAddress' | 'etcdAddresses' | 'action' | 'keepsVm'
-> &
+export type ChangeForRules = Pick<NodeChange, 'name' | 'role' | 'address' | 'vmAddress' | 'etcdAddresses' | 'action'> &
   Pick<NodeTarget, 'satellite'>;
 
 /** A template or image that is created before the first replacement. */

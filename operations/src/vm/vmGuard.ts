@@ -233,9 +233,3 @@ export function missingParts(
   }
   return missing;
 }
-
-/** What the VM lacks of its planned parts. Nothing if it does not exist. */
-export async function shortcomings(access: ProxmoxAccess, vm: GuardedVm): Promise<string[]> {
-  const config = await new ProxmoxClient(access.endpoint, access.token).configOf(vm.vmId);
-  return config ? missingParts(config, vm) : [];
-}

@@ -34,7 +34,8 @@ describe('the advice of a rollout', () => {
   });
 
   it('gives no node a new VM after an upgrade in place has stopped', () => {
-    assert.equal(proxOps('roll', runningCommandOf('upgrade', {})), 'npx prox-ops roll --strategy in-place');
+    const inPlace = runningCommandOf('roll', { strategy: 'in-place' });
+    assert.equal(proxOps('roll', inPlace), 'npx prox-ops roll --strategy in-place');
   });
 
   it('keeps the policy packs of a rollout, which plan does not take', () => {

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { commandAfter } from '@prox-ops/operations/runtime/findings/ways';
 import { blockerLines, byCause, findingLines, loggedWarnings, preflightLine } from '../../../driver/show/findings';
-import type { NodeChange } from '../../../operations/src/migrations/preflight';
+import type { NodeChange } from '../../../operations/src/preflight/request';
 import { admitting, claiming, HOST, LivedIn } from '../../operations/storage/livedIn';
 import { deploy } from '../../operations/support/controllers';
+import { KEEPS_DISK } from '../../operations/support/preflight';
 
 describe('the findings that a person reads', () => {
   let home: LivedIn;
@@ -18,7 +19,7 @@ describe('the findings that a person reads', () => {
     home.world.machine('w1').userVolumes = ['data'];
     home.volume('notes', { local: { path: '/var/mnt/data/notes' }, ...admitting('w1') });
     deploy(home.world, 'Deployment', 'notes', ['w1'], claiming('notes'));
-    const text = (await shown(['w1'], { keepsDataDisk: true })).join('\n');
+    const text = (await shown(['w1'], KEEPS_DISK)).join('\n');
     assert.match(text, /^ {2}! Deployment default\/notes .*down .*w1 .*claim notes.*$/);
   });
 

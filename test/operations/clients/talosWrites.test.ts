@@ -84,13 +84,6 @@ describe('a write to Talos', () => {
     await assert.rejects(restart(talos, { ...W1, name: 'w2', uuid: 'of-w2' }), NotAtItsAddress);
   });
 
-  it('still works with a client that a program has written for an earlier release', async () => {
-    const sent: string[] = [];
-    const talos = { restartKubelet: async (address: string) => void sent.push(address) };
-    await writeTo({ talos, node: W1 }, 'restartKubelet');
-    assert.deepEqual(sent, [W1.address]);
-  });
-
   it('checks the lease after the proof', async () => {
     const talos = new Machine();
     const fence = (send: () => Promise<void>) => (talos.requests.push('lease'), send());

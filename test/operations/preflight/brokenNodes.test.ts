@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS } from '../../../operations/src/runtime/contract/settings';
-import { type NodeChange, type PreflightRequest } from '../../../operations/src/migrations/preflight';
+import type { NodeChange, PreflightRequest } from '../../../operations/src/preflight/request';
 import { admitting, LivedIn } from '../storage/livedIn';
 import { assertBlocks, budget, change, cluster, codes, preflight } from '../support/preflight';
 import type { World } from '../support/world';

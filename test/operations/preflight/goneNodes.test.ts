@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { leave } from '../../../operations/src/migrations/storedProviders';
-import { type NodeChange } from '../../../operations/src/migrations/preflight';
+import type { NodeChange } from '../../../operations/src/preflight/request';
 import { admitting, LivedIn } from '../storage/livedIn';
 import { NodeSteps } from '../storage/nodeSteps';
-import { assertBlocks, change, cluster, codes, preflight } from '../support/preflight';
+import { assertBlocks, change, cluster, codes, preflight, KEEPS_DISK } from '../support/preflight';
 import { World } from '../support/world';
 
 const FINISH: Partial<NodeChange> = { action: 'finish' };
@@ -80,14 +80,14 @@ describe('nodes whose VMs are gone with their host', () => {
     secondReplica();
     home.volume('photos', { local: { path: '/var/mnt/data/photos' }, ...admitting('w1') });
     assertBlocks(await home.findings(['c1', 'w1'], FINISH), 'last-copy', 'default/photos', 'restore-disk w1');
-    assert.deepEqual(await blockers(['c1', 'w1'], { ...FINISH, keepsDataDisk: true }), []);
-    await home.firstStep({ keepsDataDisk: true });
+    assert.deepEqual(await blockers(['c1', 'w1'], { ...FINISH, ...KEEPS_DISK }), []);
+    await home.firstStep(KEEPS_DISK);
   });
 
   it('do not count a volume on the system disk as restored', async () => {
     secondReplica();
     home.volume('notes', { local: { path: '/var/notes' }, ...admitting('w1') });
-    const findings = await home.findings(['c1', 'w1'], { ...FINISH, keepsDataDisk: true });
+    const findings = await home.findings(['c1', 'w1'], { ...FINISH, ...KEEPS_DISK });
     assertBlocks(findings, 'last-copy', 'default/notes', 'with its own id');
   });
 });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { findProblems } from '../../../operations/src/migrations/preflight';
+import { findProblems } from '../../../operations/src/preflight/findProblems';
 import { listsOf, takeClusterSnapshot } from '../../../operations/src/preflight/snapshot';
 import { mismatchText } from '../../../operations/src/runtime/errors';
 import type { BlockerCode } from '../../../operations/src/runtime/findings/findingCodes';
@@ -66,6 +66,6 @@ describe('the plan and the first step of a node', () => {
       return blockers(findProblems({ ...snapshot, temporaryHost }, request, only).findings);
     };
     assert.match(blocked('a CI job').join('\n'), /^etcd etcd: etcd-member-needed: .*a CI job.*$/);
-    assert.deepEqual([...blocked(), ...blocked('a CI job', { keepsVm: true })], []);
+    assert.deepEqual([...blocked(), ...blocked('a CI job', { action: 'upgrade' })], []);
   });
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { onlyOn } from '../storage/world';
 import { DEFAULT_SETTINGS } from '../../../operations/src/runtime/contract/settings';
-import { findProblems } from '../../../operations/src/migrations/preflight';
+import { findProblems } from '../../../operations/src/preflight/findProblems';
 import { valueOf } from '../../../operations/src/runtime/read';
 import {
   NODES,
@@ -14,6 +14,7 @@ import {
   codes,
   CONTROL_PLANES,
   snapshotOf,
+  KEEPS_DISK,
 } from '../support/preflight';
 import { addressOf, type World } from '../support/world';
 
@@ -133,11 +134,11 @@ describe('preflight of a rollout', () => {
     const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0'] };
     const accepted = await preflight(world, [change(world, 'w1')], { settings });
     assert.deepEqual([codes(accepted), blockers(accepted)], [['last-copy-accepted'], []]);
-    assert.deepEqual(await preflight(world, [change(world, 'w1', { keepsVm: true })]), []);
+    assert.deepEqual(await preflight(world, [change(world, 'w1', { action: 'upgrade' })]), []);
   });
 
   it('warns if LINSTOR gives other nodes a copy while a node with its data disk is away', async () => {
-    const kept = change(world, 'w1', { keepsDataDisk: true });
+    const kept = change(world, 'w1', KEEPS_DISK);
     assert.deepEqual(await preflight(world, [kept]), []);
     world.linstor.properties['DrbdOptions/auto-diskful'] = '5';
     const [found, ...others] = await preflight(world, [kept]);
@@ -150,7 +151,7 @@ describe('preflight of a rollout', () => {
     world.linstor.replica('pvc-1', 'w2');
     delete world.linstor.list[0]?.state;
     world.linstor.find('w1').connection_status = 'OFFLINE';
-    const kept = change(world, 'w1', { keepsDataDisk: true });
+    const kept = change(world, 'w1', KEEPS_DISK);
     assert.deepEqual(blockers(await preflight(world, [kept])), []);
     assert.match(blockers(await preflight(world, [change(world, 'w2'), kept])).join(), /pvc-1 on w1: unknown/);
     assert.match(blockers(await plan('w1')).join(), /pvc-1 on w1: unknown/);
@@ -200,7 +201,10 @@ describe('preflight of a rollout', () => {
             `${severity} ${code}: ${object}: ${message} ${next?.text ?? 'nothing to do'}`,
         )
         .join();
-    assert.match(await findings({ keepsVm: true }), /^warning only-control-plane: the Kubernetes API: .*c1 is back/);
+    assert.match(
+      await findings({ action: 'upgrade' }),
+      /^warning only-control-plane: the Kubernetes API: .*c1 is back/,
+    );
     assert.match(await findings({}), /^warning only-control-plane: the Kubernetes API: .*restored etcd/);
     assert.match(await findings({ action: 'remove' }), /^blocker etcd-member-needed: etcd: .*add another one/);
   });
@@ -285,7 +289,7 @@ describe('preflight of a rollout', () => {
     const own = change(world, 'w1');
     world.proxmox.vms.delete(own.vmId);
     assert.deepEqual(blockers(await preflight(world, [own])), []);
-    assertBlocks(await preflight(world, [{ ...own, keepsVm: true }]), 'vm-missing-in-place', 'VM 8011');
+    assertBlocks(await preflight(world, [{ ...own, action: 'upgrade' }]), 'vm-missing-in-place', 'VM 8011');
   });
 
   it('blocks a VM that Proxmox has locked, unless that is for a backup', async () => {

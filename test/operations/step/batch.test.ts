@@ -3,7 +3,9 @@ import { join } from '../../../operations/src/lifecycle/steps';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { runEnvironment } from '../../../operations/src/runtime/contract/runContext';
 import { type LifecycleStep } from '../../../operations/src/runtime/contract/contract';
-import { abortInPlace, drainMember } from '../support/inPlace';
+import { NodeSteps } from '../../../operations/src/lifecycle/nodeSteps';
+import { driverSteps } from '../../../operations/src/runtime/contract/table';
+import { abortInPlace } from '../support/inPlace';
 import { decideLease, type LeaseRequest } from '../../../operations/src/lease/leaseDecision';
 import { fromLease, toLease, type NodeInProgress, type RolloutLease } from '../../../operations/src/lease/leaseRecord';
 import { announceReplacement, forgetAnnouncements } from '../../../operations/src/step/planRefusal';
@@ -147,7 +149,7 @@ describe('a batch, step by step', () => {
   }
 
   const drainWorker = (node: string, by = driver): Promise<void> =>
-    world.clock.run(drainMember(world.inputs(node), { ctx: by.ctx, deps: { ...by.deps } }));
+    world.clock.run(new NodeSteps(world.inputs(node), { ctx: by.ctx, deps: { ...by.deps } }).leave(driverSteps(true)));
   const leaveStep = (step: LifecycleStep, node: string, by = engine): Promise<void> =>
     world.clock.run(leave(step, world.inputs(node), by.ctx, by.deps));
   const joinStep = (step: LifecycleStep, node: string, by = engine): Promise<unknown> =>

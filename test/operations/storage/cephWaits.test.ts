@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { HOST, LivedIn, ownedBy, writing } from './livedIn';
 import { rollout } from '../../../config/shapes/rollout';
-import { KEPT } from './nodeSteps';
+import { KEEPS_DISK } from '../support/preflight';
 
 const CRASHING = { initContainerStatuses: [{ state: { waiting: { reason: 'CrashLoopBackOff' } } }] };
 const DOWN = { conditions: [{ type: 'Ready', status: 'False' }] };
@@ -65,14 +65,14 @@ describe('Rook-Ceph: the plan and the steps agree', () => {
   });
 
   it('report nothing about a healthy cluster', async () => {
-    assert.deepEqual(await home.findings(['w1'], KEPT), []);
+    assert.deepEqual(await home.findings(['w1'], KEEPS_DISK), []);
   });
 
   it('replace a dead node whose daemons cause all warnings, and no other node', async () => {
     dies();
-    assert.equal(await home.plan(['w1'], KEPT), '');
-    assert.match(await home.plan(['w2'], KEPT), /^blocker - ceph: .*roll --replace w1$/m);
-    await home.firstStep(KEPT);
+    assert.equal(await home.plan(['w1'], KEEPS_DISK), '');
+    assert.match(await home.plan(['w2'], KEEPS_DISK), /^blocker - ceph: .*roll --replace w1$/m);
+    await home.firstStep(KEEPS_DISK);
   });
 
   for (const more of [{ OSD_DOWN: '2 osds down' }, { OBJECT_UNFOUND: '' }])
@@ -89,36 +89,39 @@ describe('Rook-Ceph: the plan and the steps agree', () => {
 
   it('refuse a node without which the monitors have no majority', async () => {
     daemon('mon', 'w2', DOWN);
-    await home.refuses('rook-quorum-lost', KEPT, /1 of its 3/);
+    await home.refuses('rook-quorum-lost', KEEPS_DISK, /1 of its 3/);
   });
 
   it('refuse a node while an OSD crashes on another one', async () => {
     daemon('osd', 'w2', { ...DOWN, ...CRASHING });
-    await home.refuses('rook-osd-crashes', KEPT, /purge-osd 2 --force/);
+    await home.refuses('rook-osd-crashes', KEEPS_DISK, /purge-osd 2 --force/);
   });
 
   it('wait while an OSD is down on another node, and while Rook drains that node', async () => {
     daemon('osd', 'w2', DOWN);
     home.put('/apis/policy/v1', 'poddisruptionbudgets', 'rook-ceph-osd-host-w1', { spec: { maxUnavailable: 0 } });
-    const codes = (await home.findings(['w1'], KEPT)).map(({ code }) => code);
+    const codes = (await home.findings(['w1'], KEEPS_DISK)).map(({ code }) => code);
     assert.ok(codes.includes('rook-recovering') && codes.includes('rook-drains-other-host'), codes.join());
   });
 
   it('only warn, and only once, about a harmless warning', async () => {
     warns({ BLUESTORE_SLOW_OP_ALERT: '', AUTH_INSECURE_KEYS_ALLOWED: '' });
-    assert.match(await home.plan(['w1', 'w2'], KEPT), /^warning - .*: rook-warns: BLUESTORE_SLOW_OP_ALERT[^\n]*$/);
+    assert.match(
+      await home.plan(['w1', 'w2'], KEEPS_DISK),
+      /^warning - .*: rook-warns: BLUESTORE_SLOW_OP_ALERT[^\n]*$/,
+    );
     await home.firstStep();
     await home.lastStep();
   });
 
   it('name the setting that accepts another warning, but never accept missing copies', async () => {
     warns({ MON_DISK_LOW: '' });
-    assert.match(await home.plan(['w1'], KEPT), /^blocker .*acceptedCephWarnings: \[MON_DISK_LOW\]$/);
+    assert.match(await home.plan(['w1'], KEEPS_DISK), /^blocker .*acceptedCephWarnings: \[MON_DISK_LOW\]$/);
     home.world.set({
       acceptedCephWarnings: ['MON_DISK_LOW', 'PG_DEGRADED'],
       expendableVolumes: ['*/*', 'default/osd.1'],
     });
-    assert.equal(await home.plan(['w1'], KEPT), '');
+    assert.equal(await home.plan(['w1'], KEEPS_DISK), '');
     warns({ PG_DEGRADED: '' });
     assert.equal((await home.plan()).match(/^blocker/gm)?.length, 2);
     assert.doesNotMatch(await home.plan(), /accept/);
@@ -154,14 +157,14 @@ describe('Rook-Ceph: the plan and the steps agree', () => {
   it('refuse to wait for an operator that is scaled to zero', async () => {
     const template = { metadata: { labels: { app: 'rook-ceph-operator' } } };
     home.put('/apis/apps/v1', 'deployments', 'operator', { spec: { replicas: 0, template } });
-    await home.refuses('rook-operator-off', KEPT, /rook-ceph-operator/);
+    await home.refuses('rook-operator-off', KEEPS_DISK, /rook-ceph-operator/);
   });
 
   it('ignore what a reboot has left behind, and a CSI pod that was already broken', async () => {
     for (const kind of ['osd', 'mon']) daemon(kind, 'w2', { ...DOWN, phase: 'Failed' }, '-old');
     home.world.pod('csi-resizer-old', 'w2', { status: { ...DOWN, phase: 'Failed' } });
     home.world.pod('csi-smb', 'w3', { metadata: ownedBy('DaemonSet', 'csi-smb'), status: DOWN });
-    assert.equal(await home.plan(['w1'], KEPT), '');
+    assert.equal(await home.plan(['w1'], KEEPS_DISK), '');
     await home.firstStep();
     await home.lastStep();
   });

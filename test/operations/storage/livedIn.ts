@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { healthBeforeDrain } from '../../../operations/src/checks/healthBeforeDrain';
-import { findProblems, type NodeChange } from '../../../operations/src/migrations/preflight';
+import { findProblems } from '../../../operations/src/preflight/findProblems';
+import type { NodeChange } from '../../../operations/src/preflight/request';
 import { join } from '../../../operations/src/lifecycle/steps';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { ownChecks } from '../../../operations/src/checks/own/ownChecks';
 import { runChecks } from '../../../operations/src/checks/runner';
-import { type PublishedFinding as Finding } from '../../../operations/src/runtime/findings/finding';
+import { keepsVm } from '../../../operations/src/preflight/action';
+import type { Finding } from '../../../operations/src/runtime/findings/finding';
 import { takeClusterSnapshot } from '../../../operations/src/preflight/snapshot';
 import { expectStepError } from '../support/expectStepError';
 import { change, cluster, CONTROL_PLANES } from '../support/preflight';
@@ -77,10 +79,10 @@ export class LivedIn {
     await this.world.clock.run(join('turn', this.world.inputs('w1'), ctx, deps));
   }
 
-  firstStep({ keepsDataDisk, keepsVm }: Partial<NodeChange> = {}, node = 'w1'): Promise<void> {
+  firstStep(how: Partial<NodeChange> = {}, node = 'w1'): Promise<void> {
     const { ctx, deps } = this.world.run('run-1');
-    const inputs = this.world.inputs(node, keepsDataDisk && { keepsDataDisk });
-    return this.world.clock.run(leave('turn', inputs, { ...ctx, ...(keepsVm && { keepsVm }) }, deps));
+    const inputs = this.world.inputs(node, how.dataDisk && { keepsDataDisk: true });
+    return this.world.clock.run(leave('turn', inputs, { ...ctx, ...(keepsVm(how) && { keepsVm: true }) }, deps));
   }
 }
 

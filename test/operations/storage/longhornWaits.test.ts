@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { usedVolumes } from '../../../operations/src/storage/longhorn/progress';
-import { budget } from '../support/preflight';
+import { budget, KEEPS_DISK } from '../support/preflight';
 import { claiming, HOST, LivedIn, ownedBy } from './livedIn';
-import { KEPT } from './nodeSteps';
 
 const API = '/apis/longhorn.io/v1beta2';
 
@@ -32,7 +31,7 @@ describe('Longhorn: the plan and the first step agree', () => {
       },
     });
   };
-  const codes = async () => (await home.findings(['w1'], KEPT)).map(({ code }) => code);
+  const codes = async () => (await home.findings(['w1'], KEEPS_DISK)).map(({ code }) => code);
   const ticket = (type: string) =>
     home.put(API, 'volumeattachments', 'v', { spec: { attachmentTickets: { a: { type } } } });
   const manager = () =>
@@ -51,8 +50,8 @@ describe('Longhorn: the plan and the first step agree', () => {
       volume(nodes);
       replica('', '');
       home.world.pod('notes', 'w1', { spec: { ...claiming('notes'), nodeSelector: { [HOST]: 'w1' } } });
-      assert.doesNotMatch(await home.plan(['w1'], KEPT), /blocker|longhorn-(degraded|rebuilding)/);
-      await home.firstStep(KEPT);
+      assert.doesNotMatch(await home.plan(['w1'], KEEPS_DISK), /blocker|longhorn-(degraded|rebuilding)/);
+      await home.firstStep(KEEPS_DISK);
     });
 
   it('wait for a third replica only if Longhorn can place it', async () => {
@@ -62,7 +61,7 @@ describe('Longhorn: the plan and the first step agree', () => {
     replica('w2', '');
     assert.ok((await codes()).includes('longhorn-rebuilding'));
     volume(['w1', 'w2'], { conditions: [{ type: 'Scheduled', status: 'False' }] });
-    assert.equal(await home.plan(['w1'], KEPT), '');
+    assert.equal(await home.plan(['w1'], KEEPS_DISK), '');
   });
 
   it('let a volume that was always degraded get its deleted replica back before the next node', async () => {
@@ -84,7 +83,7 @@ describe('Longhorn: the plan and the first step agree', () => {
       status: { diskStatus: { main: { diskUUID: 'w1', storageMaximum: 100, storageAvailable: 20, conditions } } },
     });
     assert.ok((await codes()).includes('longhorn-disk-full'));
-    await assert.rejects(home.firstStep(KEPT), /only 20 % of its disk is free/);
+    await assert.rejects(home.firstStep(KEEPS_DISK), /only 20 % of its disk is free/);
     assert.doesNotMatch(await home.plan(['w1']), /longhorn-disk-full/);
     home.put(API, 'settings', 'storage-minimal-available-percentage', { value: '10' });
     assert.ok(!(await codes()).includes('longhorn-disk-full'));
@@ -109,7 +108,7 @@ describe('Longhorn: the plan and the first step agree', () => {
     ['rebuilds that are switched off', noRebuilds, 'longhorn-rebuilds-off', /rebuild-per-node-limit/],
   ];
   for (const [title, prepare, code, facts] of endless)
-    for (const how of [{}, KEPT, { keepsVm: true } as const])
+    for (const how of [{}, KEEPS_DISK, { action: 'upgrade' } as const])
       it(`refuse ${title}: ${JSON.stringify(how)}`, async () => {
         volume(['w1', 'w2', 'w3']);
         prepare();
@@ -119,7 +118,7 @@ describe('Longhorn: the plan and the first step agree', () => {
   it('refuse an eviction of replicas that no node can take', async () => {
     volume(['w1', 'w2', 'w3']);
     home.put(API, 'settings', 'node-drain-policy', { value: 'block-for-eviction' });
-    assert.equal(await home.plan(['w1'], KEPT), '');
+    assert.equal(await home.plan(['w1'], KEEPS_DISK), '');
     await home.refuses('longhorn-no-target');
   });
 
@@ -148,7 +147,7 @@ describe('Longhorn: the plan and the first step agree', () => {
     volume(['w1', 'w2', 'w3'], { state: 'detached' });
     assert.match(await home.plan(['w1', 'w2', 'w3']), /^blocker w3 default\/notes .*: last-copy: .* on w1, w2\b/);
     assert.match(await home.plan(['w1', 'w2']), /^warning w1 .*: longhorn-replica-lost/);
-    assert.equal(await home.plan(['w1', 'w2', 'w3'], { keepsVm: true }), '');
+    assert.equal(await home.plan(['w1', 'w2', 'w3'], { action: 'upgrade' }), '');
   });
 
   it('refuse every node with a disk for a volume without replica objects', async () => {

@@ -7,6 +7,7 @@ import { setTaints } from '../../../operations/src/node/taints';
 import { LEASE } from '../support/world';
 import { admitting, LivedIn } from './livedIn';
 import { KEPT, NodeSteps } from './nodeSteps';
+import { KEEPS_DISK } from '../support/preflight';
 
 const ON_DATA_DISK = { phase: 'ready', disk: '/dev/sdb' };
 const RAW: TalosVolume = { id: 'r-lvm', phase: 'ready', disk: '/dev/sda' };
@@ -16,12 +17,12 @@ describe('data counts as kept only if that is proven', () => {
   let w1: NodeSteps;
   const machine = () => home.world.machine('w1');
   const isLost = async (why: RegExp): Promise<void> => {
-    assert.match(await home.plan(['w1'], KEPT), new RegExp(`^blocker w1 .*: last-copy: .*${why.source}`, 'm'));
-    await assert.rejects(home.firstStep(KEPT), why);
+    assert.match(await home.plan(['w1'], KEEPS_DISK), new RegExp(`^blocker w1 .*: last-copy: .*${why.source}`, 'm'));
+    await assert.rejects(home.firstStep(KEEPS_DISK), why);
   };
   const isAllowed = async (how = {}): Promise<void> => {
-    assert.doesNotMatch(await home.plan(['w1'], { ...KEPT, ...how }), /blocker/);
-    await home.firstStep({ ...KEPT, ...how });
+    assert.doesNotMatch(await home.plan(['w1'], { ...KEEPS_DISK, ...how }), /blocker/);
+    await home.firstStep({ ...KEEPS_DISK, ...how });
   };
 
   beforeEach(() => {
@@ -50,7 +51,7 @@ describe('data counts as kept only if that is proven', () => {
     it('stays on a silent machine, unless the patches put a raw volume on the system disk', async () => {
       machine().reachable = false;
       home.world.proxmox.off.add(8011);
-      assert.doesNotMatch(await home.plan(['w1'], KEPT), /blocker/);
+      assert.doesNotMatch(await home.plan(['w1'], KEEPS_DISK), /blocker/);
       const cluster = [
         { kind: 'VolumeConfig', name: 'EPHEMERAL', provisioning: { maxSize: '20GiB' } },
         { kind: 'RawVolumeConfig', name: 'lvm', provisioning: { diskSelector: { match: 'system_disk' } } },
@@ -82,14 +83,14 @@ describe('data counts as kept only if that is proven', () => {
 
     it('blocks while Talos has opened it with a key that is locked to the system disk', async () => {
       encrypted(['nodeID'], { lockedToState: true });
-      await home.refuses('volume-key-lost', KEPT, /lockToState: true.*prox-ops roll --nodes w1/s);
+      await home.refuses('volume-key-lost', KEEPS_DISK, /lockToState: true.*prox-ops roll --nodes w1/s);
     });
 
     it('blocks if its only key is in the TPM, or its other key was never written', async () => {
       encrypted(['tpm']);
-      await home.refuses('volume-key-lost', KEPT, /VM's TPM/);
+      await home.refuses('volume-key-lost', KEEPS_DISK, /VM's TPM/);
       encrypted(['kms', 'tpm'], { unwritten: ['error adding key slot 1 *keys.KMSKeyHandler: no route'] });
-      await home.refuses('volume-key-lost', KEPT, /KMSKeyHandler: no route/);
+      await home.refuses('volume-key-lost', KEEPS_DISK, /KMSKeyHandler: no route/);
     });
 
     it('blocks if its key is made from a UUID that changes', async () => {
@@ -107,7 +108,7 @@ describe('data counts as kept only if that is proven', () => {
 
     it('does not block a change in place', async () => {
       encrypted(['nodeID'], { lockedToState: true });
-      await isAllowed({ keepsVm: true });
+      await isAllowed({ action: 'upgrade' });
     });
 
     it('does not block on the system disk', async () => {
@@ -167,7 +168,7 @@ describe('data counts as kept only if that is proven', () => {
         dies();
         await home.refuses(
           'linstor-satellite-deleted',
-          KEPT,
+          KEEPS_DISK,
           new RegExp(`deletionPolicy: ${policy}.*deletionPolicy: Retain`, 's'),
         );
       });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { rollout } from '../../../config/shapes/rollout';
 import { admitting, claiming, HOST, LivedIn, ownedBy, writing } from './livedIn';
+import { KEEPS_DISK } from '../support/preflight';
 
 describe('data on the disks of a node', () => {
   let home: LivedIn;
@@ -101,13 +102,13 @@ describe('data on the disks of a node', () => {
 
   it('blocks a change in place if the pod would start on another node without its data', async () => {
     usedOnW1({ ...local, ...admitting('w1', 'w2') });
-    assert.match(await home.plan(['w1'], { keepsVm: true }), /^blocker .*pod-leaves-volume/);
+    assert.match(await home.plan(['w1'], { action: 'upgrade' }), /^blocker .*pod-leaves-volume/);
   });
 
   it('does not count the directory of a CronJob as lost if it is on the data disk', async () => {
     home.world.machine('w1').userVolumes = ['data'];
     cronJob({ ...writing('/var/mnt/data/exports'), ...pinned });
-    assert.doesNotMatch(await home.plan(['w1'], { keepsDataDisk: true }), /blocker/);
+    assert.doesNotMatch(await home.plan(['w1'], KEEPS_DISK), /blocker/);
   });
 
   it('proposes an exception for one run if a dead machine cannot confirm its data disk', async () => {
@@ -115,17 +116,17 @@ describe('data on the disks of a node', () => {
     home.world.proxmox.off.add(8011);
     usedOnW1({ local: { path: '/var/mnt/data/albums' }, ...admitting('w1') });
     const advice = /--set rollout.expendableVolumes=default\/albums/;
-    assert.match(await home.plan(['w1'], { keepsDataDisk: true }), advice);
-    await assert.rejects(home.firstStep({ keepsDataDisk: true }), advice);
+    assert.match(await home.plan(['w1'], KEEPS_DISK), advice);
+    await assert.rejects(home.firstStep(KEEPS_DISK), advice);
   });
 
   it('does not block for the directory of a DaemonSet if the node keeps its VM, or the directory is on its data disk', async () => {
     home.world.machine('w1').userVolumes = ['data'];
     daemon('objects', writing('/var/mnt/data/objects'));
-    assert.doesNotMatch(await home.plan(['w1'], { keepsDataDisk: true }), /blocker/);
+    assert.doesNotMatch(await home.plan(['w1'], KEEPS_DISK), /blocker/);
     daemon('resolver', writing('/var/lib/resolver'));
-    assert.equal(await home.plan(['w1'], { keepsVm: true }), '');
-    assert.match(await home.plan(['w1'], { keepsDataDisk: true }), /^blocker w1 default:\/var\/lib\/resolver/);
+    assert.equal(await home.plan(['w1'], { action: 'upgrade' }), '');
+    assert.match(await home.plan(['w1'], KEEPS_DISK), /^blocker w1 default:\/var\/lib\/resolver/);
   });
 
   it('does not block the repair of a node for the directory of a DaemonSet that was lost with its VM', async () => {
@@ -137,7 +138,7 @@ describe('data on the disks of a node', () => {
 
   it('lets a pod that writes its logs below /var/log move to another node', async () => {
     home.world.pod('proxy', 'w1', { spec: writing('/var/log/proxy') });
-    assert.equal(await home.plan(['w1'], { keepsVm: true }), '');
+    assert.equal(await home.plan(['w1'], { action: 'upgrade' }), '');
     assert.equal(await blocked(), 'w1');
   });
 

@@ -7,23 +7,21 @@ import { requireLease } from '../../../operations/src/lease/rolloutLease';
 import type { LifecycleInputs } from '../../../operations/src/runtime/contract/contract';
 import { realReport } from '../../../operations/src/step/step';
 import { changeNodes, type ChangeMethod, type Run } from '../../../operations/src/procedure/changeNodes';
-import { driverSteps } from '../../../operations/src/runtime/contract/table';
 
 // Runs one method through the procedure, without the driver. These functions throw if the node stays out of service.
 
 export type InPlaceChange =
   { kind: 'reboot'; mode: RebootMode } | { kind: 'upgrade'; image: string; previous: Installer };
-export type InPlaceOutcome = 'changed' | 'restored' | 'rolled back';
 
 export interface InPlaceResult {
-  outcome: InPlaceOutcome;
+  outcome: 'changed' | 'restored' | 'rolled back';
   why?: string;
 }
 
 export function changeInPlace(
   inputs: LifecycleInputs,
   change: InPlaceChange,
-  options: InPlaceOptions = {},
+  options: InPlaceOptions,
 ): Promise<InPlaceResult> {
   return resultOf(options, (run) => {
     if (change.kind === 'reboot') return new Reboot(inputs, options, change.mode);
@@ -41,16 +39,12 @@ export function changeInPlace(
 export function changeKubernetes(
   inputs: LifecycleInputs,
   change: KubernetesChange,
-  options: InPlaceOptions = {},
+  options: InPlaceOptions,
 ): Promise<InPlaceResult> {
   return resultOf(options, () => new KubernetesUpdate(inputs, options, change));
 }
 
-export function drainMember(inputs: LifecycleInputs, options: InPlaceOptions): Promise<void> {
-  return new NodeSteps(inputs, options).leave(driverSteps(true));
-}
-
-export async function abortInPlace(inputs: LifecycleInputs, options: InPlaceOptions = {}): Promise<void> {
+export async function abortInPlace(inputs: LifecycleInputs, options: InPlaceOptions): Promise<void> {
   const steps = new NodeSteps(inputs, options);
   await steps.withoutLease('upgrade', refusePendingInstallation);
   await steps.undoDrain();

@@ -1,17 +1,19 @@
 import assert from 'node:assert/strict';
-import { findProblems, type PreflightRequest, type NodeChange } from '../../../operations/src/migrations/preflight';
+import { findProblems } from '../../../operations/src/preflight/findProblems';
+import type { NodeChange, PreflightRequest } from '../../../operations/src/preflight/request';
 import { DEFAULT_SETTINGS } from '../../../operations/src/runtime/contract/settings';
-import { type PublishedFinding } from '../../../operations/src/runtime/findings/finding';
 import { nodesOfHost } from '../../../operations/src/preflight/rules/cluster/host';
 import type { NodeTarget } from '../../../operations/src/runtime/contract/contract';
 import { takeClusterSnapshot, type ClusterSnapshot } from '../../../operations/src/preflight/snapshot';
-import type { Finding } from '../../../operations/src/runtime/findings/finding';
+import { published, type Finding, type PublishedFinding } from '../../../operations/src/runtime/findings/finding';
 import type { BlockerCode } from '../../../operations/src/runtime/findings/findingCodes';
 import { addressOf, World } from './world';
 
 export const CONTROL_PLANES = ['c1', 'c2', 'c3'].map(addressOf);
 export const NODES = ['c1', 'c2', 'c3', 'w1', 'w2', 'w3'];
 export const RELEASE = { talos: 'v1.13.0', kubernetes: 'v1.36.3' };
+/** The part of a change by which the next VM gets the node's data disk. */
+export const KEEPS_DISK = { dataDisk: { custody: 'held', change: 'replace' } } as const;
 
 /** The user would paste it. */
 const FULL_STOP_IN_COMMAND = /: (npx prox-ops|kubectl|qm|pve\w+) ((?!\. ).)*\.$/m;
@@ -62,7 +64,8 @@ export async function preflight(
 ): Promise<PublishedFinding[]> {
   const snapshot = await snapshotOf(world);
   const request = { changes, prepare: [], settings: DEFAULT_SETTINGS, ...more };
-  const { findings } = findProblems(snapshot, request, CONTROL_PLANES, ({ start }) => world.proofs.get(start));
+  const found = findProblems(snapshot, request, CONTROL_PLANES, ({ start }) => world.proofs.get(start));
+  const findings = found.findings.map(published);
   assert.deepEqual([...world.kubernetes.writes, ...world.linstor.writes, ...world.talos.writes], []);
   for (const { advice = '' } of findings) assert.doesNotMatch(advice, FULL_STOP_IN_COMMAND);
   return findings;
@@ -79,14 +82,14 @@ export function moveToSecondHost({ proxmox }: World, names: string[]): void {
 export function hostPreflight(snapshot: ClusterSnapshot, all: NodeTarget[], settings = DEFAULT_SETTINGS) {
   const host = 'pve2';
   const nodes = nodesOfHost(snapshot, host, all);
-  const kept = { action: 'replace', keepsVm: true, restartsVm: true, ignoresStackFile: true, host } as const;
+  const kept = { action: 'restart', ignoresStackFile: true, host } as const;
   const hardware = { cores: 0, memory: 0, disks: [], bridges: [] };
   const changes = nodes.map((node) => ({ ...node, ...kept, hardware, pci: [] }));
   const request = { command: 'host drain' as const, host, changes, prepare: [], settings };
   return { nodes, ...findProblems(snapshot, request, CONTROL_PLANES, () => true) };
 }
 
-/** A finding of a rule, or one that the package returns. */
+/** A finding of a rule, or one as JSON has it. */
 type AnyFinding = Finding | PublishedFinding;
 
 export function blockers(findings: AnyFinding[]): string[] {

@@ -134,14 +134,14 @@ describe('a template that Proxmox has locked', () => {
 
   it('is a warning in the plan during a backup, else a blocker, and nothing for a node that keeps its VM', async () => {
     const site = await world.proxmox.site();
-    const found = async (lock: string, more: { keepsVm?: true } = {}): Promise<string[]> => {
+    const found = async (lock: string, more: { action?: 'upgrade' } = {}): Promise<string[]> => {
       const guests = site.guests.map((one) => (one.template ? { ...one, lock } : one));
       world.proxmox.site = () => Promise.resolve({ ...site, guests });
       return (await preflight(world, [change(world, 'w1', more)])).map((one) => `${one.severity} ${one.code}`);
     };
     assert.deepEqual(await found('backup'), ['warning template-in-backup']);
     assert.deepEqual(await found('migrate'), ['blocker template-locked']);
-    assert.deepEqual(await found('migrate', { keepsVm: true }), []);
+    assert.deepEqual(await found('migrate', { action: 'upgrade' }), []);
   });
 
   it('is waited for before the deletion', async () => {

@@ -1,4 +1,3 @@
-import type { Talos, TalosCli } from '../../clients/talos.js';
 import type { Step } from '../../step/step.js';
 
 /** The factory's installer for the VMs that prox-ops creates. */
@@ -11,8 +10,7 @@ const OF_NOCLOUD = /\/nocloud(?=-installer(-secureboot)?\/[0-9a-f]{64}:)/;
 export async function forPlatform({ session, node }: Pick<Step, 'session' | 'node'>, image: string): Promise<string> {
   // The stack file names the platform of a machine without a VM.
   if (node.metal || !OF_NOCLOUD.test(image)) return image;
-  const talos: Talos & Partial<Pick<TalosCli, 'specs'>> = session.talos;
-  const [{ platform } = {}] = (await talos.specs?.(node.address, 'platformmetadatas')) ?? [];
+  const [{ platform } = {}] = await session.talos.specs(node.address, 'platformmetadatas');
   const hasInstaller = typeof platform === 'string' && !['', 'container'].includes(platform);
   return hasInstaller ? image.replace(OF_NOCLOUD, `/${platform}`) : image;
 }

@@ -2,12 +2,8 @@ import type { Budget, Pod, Node } from '../../../../operations/src/clients/kuber
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { DEFAULT_SETTINGS } from '../../../../operations/src/runtime/contract/settings';
-import {
-  formBatches,
-  nextBatch,
-  type PreflightRequest,
-  type NodeChange,
-} from '../../../../operations/src/migrations/preflight';
+import { formBatches, nextBatch } from '../../../../operations/src/preflight/batches/batches';
+import type { NodeChange, PreflightRequest } from '../../../../operations/src/preflight/request';
 import { type ClusterSnapshot as Snapshot } from '../../../../operations/src/preflight/snapshot';
 import { LinstorSystem } from '../../../../operations/src/storage/linstor/linstor';
 import { isDiskful } from '../../../../operations/src/storage/linstor/rules';
@@ -302,7 +298,7 @@ describe('workers that can be replaced at the same time', () => {
     const two = new Cluster(2);
     const snapshot = two.snapshot({}, { storage: { ...storage, systems: [system] } });
     assert.equal(two.why(snapshot), 'with w1,w2');
-    for (const node of two.changes) node.keepsDataDisk = true;
+    for (const node of two.changes) node.dataDisk = { custody: 'held', change: 'replace' };
     assert.equal(two.why(snapshot), 'it has data that stays on its data disk: local volumes');
   });
 

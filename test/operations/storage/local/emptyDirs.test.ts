@@ -38,13 +38,13 @@ describe('data in an emptyDir', () => {
   for (const [title, kind, mounts] of data)
     it(`blocks a reboot for ${title}, until the stack file names the workload`, async () => {
       run(kind, mounts);
-      await home.refuses(CODE, { keepsVm: true }, /--set rollout.expendableVolumes=emptyDir:default\/shop/);
+      await home.refuses(CODE, { action: 'upgrade' }, /--set rollout.expendableVolumes=emptyDir:default\/shop/);
       home.world.set({ expendableVolumes: ['*/*', 'emptyDir:default/other'] });
       assert.equal((await losses())[0]?.severity, 'blocker');
       const { expendableVolumes } = rollout.parse({ expendableVolumes: ['emptyDir:default/shop'] });
       home.world.set({ expendableVolumes });
       assert.equal((await losses())[0]?.severity, 'warning');
-      await home.firstStep({ keepsVm: true });
+      await home.firstStep({ action: 'upgrade' });
     });
 
   const noData: [string, string, Mount[], object?][] = [

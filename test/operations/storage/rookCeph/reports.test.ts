@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
 import { readStorage } from '../../../../operations/src/storage/guard';
 import { HOST, LivedIn, ownedBy } from '../livedIn';
-import { KEPT } from '../nodeSteps';
+import { KEEPS_DISK } from '../../support/preflight';
 
 const [WARN, ERR] = ['HEALTH_WARN', 'HEALTH_ERR'];
 const WAITING = /wait|nothing to do/i;
@@ -31,7 +31,7 @@ describe('what Rook-Ceph reports', () => {
     home.put('/apis/ceph.rook.io/v1', 'cephclusters', 'ceph', { status: { ceph } });
   }
 
-  const plan = () => home.plan(['w1'], KEPT);
+  const plan = () => home.plan(['w1'], KEEPS_DISK);
 
   async function rook() {
     const { systems } = await readStorage({ kubernetes: home.world.kubernetes, linstor: async () => 'ignored' });
@@ -76,7 +76,7 @@ describe('what Rook-Ceph reports', () => {
         assert.match(await plan(), /^blocker w1 .*rook-needs-repair/m);
         for (const line of (await plan()).split('\n')) assert.match(line, cure);
         assert.doesNotMatch(await plan(), WAITING);
-        await assert.rejects(home.firstStep(KEPT), cure);
+        await assert.rejects(home.firstStep(KEEPS_DISK), cure);
       });
 
     for (const [code, severity] of [
@@ -139,7 +139,7 @@ describe('what Rook-Ceph reports', () => {
     it('blocks if a flag keeps Ceph from moving the data, although the flag is accepted', async () => {
       home.world.set({ acceptedCephWarnings: ['OSDMAP_FLAGS'] });
       reports({ OSDMAP_FLAGS: WARN }, 'norebalance flag(s) set');
-      await home.refuses('rook-needs-repair', KEPT, /ceph osd unset/);
+      await home.refuses('rook-needs-repair', KEEPS_DISK, /ceph osd unset/);
     });
 
     it('says nothing of a movement for an OSD of another zone, or for another pod', async () => {

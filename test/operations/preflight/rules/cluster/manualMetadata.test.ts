@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { NodeChange } from '../../../../../operations/src/migrations/preflight';
+import type { NodeChange } from '../../../../../operations/src/preflight/request';
 import { change, cluster, preflight } from '../../../support/preflight';
 import type { World } from '../../../support/world';
 
@@ -30,7 +30,7 @@ describe('the plan for a node with manual labels, taints and annotations', () =>
     assert.match(large, /^warning manual-metadata-lost: .* Then the annotation inventory would be lost/);
     assert.match(late, /^warning manual-taint-needs-run: .* interrupted .* dedicated:NoSchedule/);
     assert.deepEqual(others, []);
-    assert.deepEqual(await warnings({ keepsVm: true }), []);
+    assert.deepEqual(await warnings({ action: 'upgrade' }), []);
   });
 
   it('names the loss if the Node is gone already', async () => {

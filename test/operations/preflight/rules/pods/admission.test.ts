@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { admissionFindings } from '../../../../../operations/src/migrations/preflight';
+import { admissionFindings } from '../../../../../operations/src/preflight/rules/pods/admission';
 import { DEFAULT_SETTINGS } from '../../../../../operations/src/runtime/contract/settings';
 import { KubernetesError } from '../../../../../operations/src/clients/kubernetes';
 import { leave } from '../../../../../operations/src/migrations/storedProviders';

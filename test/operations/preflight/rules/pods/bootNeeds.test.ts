@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS } from '../../../../../operations/src/runtime/contract/settings';
 import { KubernetesError } from '../../../../../operations/src/clients/kubernetes';
 import { leave } from '../../../../../operations/src/migrations/storedProviders';
-import { type NodeChange } from '../../../../../operations/src/migrations/preflight';
+import type { NodeChange } from '../../../../../operations/src/preflight/request';
 import type { BootNeed, Settings, StepContext } from '../../../../../operations/src/runtime/contract/contract';
 import { deploy, of, STARTING } from '../../../support/controllers';
 import { expectStepError } from '../../../support/expectStepError';
@@ -57,7 +57,7 @@ describe('what a machine needs to boot', () => {
       bound();
       const blocked = /^blocker: boot-server-down: w1 .*name server, 10.0.2.53 \(Service default\/server\).*=w1:names$/;
       assert.match(await plan(NAMES), blocked);
-      assert.match(await plan(NAMES, { keepsVm: true }), blocked);
+      assert.match(await plan(NAMES, { action: 'upgrade' }), blocked);
       assert.equal(await plan(NAMES, {}, ['w1:names']), '');
     });
 
@@ -101,7 +101,7 @@ describe('what a machine needs to boot', () => {
         const images = need('images', 443, 'mirror.lan');
         assert.match(await plan(images), /^blocker.*registry mirror, mirror.lan/);
         assert.match(await plan({ ...images, hasFallback: true }), /^warning: boot-server-down: w1 .*internet/);
-        assert.equal(await plan(images, { keepsVm: true, from: RELEASE.talos }), '');
+        assert.equal(await plan(images, { action: 'upgrade', from: RELEASE.talos }), '');
       });
 
     it('blocks the drain of a host that has all replicas', async () => {

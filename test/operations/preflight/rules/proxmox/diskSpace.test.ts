@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { SiteStorage } from '../../../../../operations/src/clients/proxmox/inventory';
-import type { NodeChange } from '../../../../../operations/src/migrations/preflight';
+import type { NodeChange } from '../../../../../operations/src/preflight/request';
 import type { PreparedTemplate } from '../../../../../operations/src/preflight/request';
 import { change, cluster, preflight } from '../../../support/preflight';
 import type { World } from '../../../support/world';
@@ -48,7 +48,7 @@ describe('preflight of a rollout: the space for system disks', () => {
   it('adds up all nodes that move, grow or are new', async () => {
     assert.deepEqual(await found(200, [onTank('w1'), onTank('w2')]), []);
     assert.deepEqual(await found(199, [onTank('w1'), onTank('w2')]), ['blocker disk-does-not-fit w2']);
-    const grown = ['w1', 'w2'].map((name) => onTank(name, 120, { keepsVm: true, vmStorage: 'tank' }));
+    const grown = ['w1', 'w2'].map((name) => onTank(name, 120, { action: 'upgrade', vmStorage: 'tank' }));
     assert.deepEqual(await found(30, grown), ['blocker disk-does-not-fit w2']);
     const added = onTank('w1', 100, { name: 'w9', vmId: 999, action: 'add' });
     assert.deepEqual(await found(150, [added, onTank('w2')]), ['blocker disk-does-not-fit w2']);

@@ -29,7 +29,7 @@ describe('a mapped device that its host no longer has', () => {
     assert.deepEqual(await found({ usb: ['zigbee'] }), []);
     unplug();
     assertBlocks(await found({ usb: ['zigbee'] }), 'mapped-device-unusable', GONE);
-    const [kept] = await found({ usb: ['zigbee'], keepsVm: true });
+    const [kept] = await found({ usb: ['zigbee'], action: 'upgrade' });
     assert.deepEqual([kept?.severity, kept?.code], ['warning', 'mapped-device-unusable']);
     assert.deepEqual(await found({}), []);
   });

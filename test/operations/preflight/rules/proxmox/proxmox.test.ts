@@ -91,7 +91,7 @@ describe('preflight of a rollout: Proxmox', () => {
     assert.deepEqual(await found(false, 8012), []);
     assert.deepEqual(await found(false, 8011), ['blocker', 'vm-id-refused', 'VM id 8011']);
     assert.deepEqual(await found(true, 1e6), ['blocker', 'vm-id-refused', 'VM id 8011']);
-    assert.deepEqual(await found(true, 1e6, { keepsVm: true }), []);
+    assert.deepEqual(await found(true, 1e6, { action: 'upgrade' }), []);
     const { hardware } = change(world, 'w1');
     const disks = [...hardware.disks, { storage: 'ceph', size: 1 }];
     assert.deepEqual(await found(false, 1e6, { hardware: { ...hardware, disks } }), [

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS } from '../../../../../operations/src/runtime/contract/settings';
-import { assertBlocks, blockers, change, cluster, preflight } from '../../../support/preflight';
+import { assertBlocks, blockers, change, cluster, preflight, KEEPS_DISK } from '../../../support/preflight';
 import type { World } from '../../../support/world';
 
 describe('preflight of a node that has the only copy of data', () => {
@@ -54,11 +54,11 @@ describe('preflight of a node that has the only copy of data', () => {
 
     it('blocks a pod that would run on another node: Longhorn does not allow the drain while it uses the replica', async () => {
       pod();
-      const kept = change(world, 'w1', { keepsDataDisk: true });
+      const kept = change(world, 'w1', KEEPS_DISK);
       const found = await preflight(world, [kept]);
       assertBlocks(found, ...separated);
       assert.equal(found.length, 1);
-      const inPlace = change(world, 'w1', { keepsVm: true });
+      const inPlace = change(world, 'w1', { action: 'upgrade' });
       assertBlocks(await preflight(world, [inPlace]), ...separated);
       const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0'] };
       assertBlocks(await preflight(world, [change(world, 'w1')], { settings }), ...separated);
@@ -66,7 +66,7 @@ describe('preflight of a node that has the only copy of data', () => {
 
     it('blocks a pod that already uses it from another node, also if its loss is accepted', async () => {
       pod({}, 'w2');
-      const inPlace = change(world, 'w1', { keepsVm: true });
+      const inPlace = change(world, 'w1', { action: 'upgrade' });
       assertBlocks(await preflight(world, [inPlace]), ...separated);
       const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0'] };
       assertBlocks(await preflight(world, [change(world, 'w1')], { settings }), ...separated);
@@ -80,7 +80,7 @@ describe('preflight of a node that has the only copy of data', () => {
       assert.match((await blocked()).join(), /lost-volume-in-the-way/);
       assert.deepEqual(await blocked({ action: 'remove' }), []);
       world.machine('w1').reachable = false;
-      assert.deepEqual(await blocked({ keepsDataDisk: true }), []);
+      assert.deepEqual(await blocked(KEEPS_DISK), []);
       for (const path of [
         `${LONGHORN}/volumes/pvc-1`,
         `${LONGHORN}/replicas/pvc-1-r`,
@@ -92,7 +92,7 @@ describe('preflight of a node that has the only copy of data', () => {
 
     it('accepts a pod that waits for its node', async () => {
       pod({ nodeSelector: { 'kubernetes.io/hostname': 'w1' } });
-      const found = await preflight(world, [change(world, 'w1', { keepsDataDisk: true })]);
+      const found = await preflight(world, [change(world, 'w1', KEEPS_DISK)]);
       assert.deepEqual(blockers(found), []);
       assert.deepEqual(
         found.map(({ code, workload }) => `${code} ${workload}`),
@@ -104,7 +104,7 @@ describe('preflight of a node that has the only copy of data', () => {
       it(`accepts an upgrade in place with the drain policy ${value}`, async () => {
         pod();
         policy(value);
-        assert.deepEqual(blockers(await preflight(world, [change(world, 'w1', { keepsVm: true })])), []);
+        assert.deepEqual(blockers(await preflight(world, [change(world, 'w1', { action: 'upgrade' })])), []);
       });
   });
 
@@ -112,7 +112,7 @@ describe('preflight of a node that has the only copy of data', () => {
     world.machine('w1').userVolumes = ['media'];
     const volumes = [{ name: 'media', hostPath: { path: '/var/mnt/media/' } }];
     world.pod('plex', 'w1', { spec: { volumes } });
-    const kept = change(world, 'w1', { keepsDataDisk: true });
+    const kept = change(world, 'w1', KEEPS_DISK);
     assertBlocks(await preflight(world, [kept]), 'pod-leaves-volume', 'default:/var/mnt/media ', 'default/plex', 'w1');
     const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['default:/var/mnt/media'] };
     assert.deepEqual(blockers(await preflight(world, [kept], { settings })), []);

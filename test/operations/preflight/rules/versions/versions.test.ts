@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { PreflightRequest, NodeChange } from '../../../../../operations/src/migrations/preflight';
+import type { NodeChange, PreflightRequest } from '../../../../../operations/src/preflight/request';
 import { assertBlocks, blockers, budget, cluster, NODES, preflight, change } from '../../../support/preflight';
 import type { World } from '../../../support/world';
 

@@ -189,7 +189,7 @@ function isIncomplete({ notChecked }: Inspection): boolean {
 
 function result(found: Inspection): string[] {
   const verdict = (outlook: Outlook): string => {
-    const blockers = shared(outlook.blockers).length + lostVolumes(outlook);
+    const blockers = shared(outlook.blockers).length + lostVolumes(outlook) + found.emptyDirs.length;
     if (blockers > 0) return `blocked by ${counted(blockers, 'problem')}.`;
     return isIncomplete(found) ? 'not known, because the checks marked with ? could not run.' : 'nothing blocks it.';
   };

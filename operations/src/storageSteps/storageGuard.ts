@@ -25,7 +25,7 @@ export async function refuseLastCopies(step: Step, storage: StorageSnapshot): Pr
   const lost = sorted.lost.filter((copy) => !isLossAccepted(copy, settings));
   if (lost.length > 0) {
     const isUnreachable = kept && !(await requireLease(step)).progress.dataDisk;
-    refuseLosses(lossFindings(lost, node.name, settings, isUnreachable), settings);
+    refuseLosses(lossFindings(lost, node, settings, isUnreachable), settings);
   }
   reportLosses(step, sorted.lost);
   if (sorted.waiting.length > 0)

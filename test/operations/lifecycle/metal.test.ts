@@ -61,7 +61,7 @@ describe('a node without a VM', () => {
         },
         status: { phase: 'Bound' },
       });
-      await expectStepError(leaveForGood('turn', 'w1'), /the disks of w1 leave the cluster/, /photos/);
+      await expectStepError(leaveForGood('turn', 'w1'), /would be lost with the disks of w1/, /photos/);
     });
   });
 

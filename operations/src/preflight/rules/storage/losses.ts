@@ -15,10 +15,11 @@ const { blocker, warning } = findingsAbout('storage');
  */
 export function lossFindings(
   lost: readonly LastCopy[],
-  node: string,
+  { name: node, metal }: { name: string; metal?: unknown },
   settings: Settings,
   isUnreachable: boolean,
 ): Finding[] {
+  const machine = `the ${metal ? 'disks' : 'VM'} of ${node}`;
   const isGone = settings.goneNodes?.includes(node) === true;
   const refused = lost.filter((copy) => !isLossAccepted(copy, settings) && !(isGone && isDaemonDirectory(copy)));
   const accepted = new Map<string, [LastCopy, ...LastCopy[]]>();
@@ -31,7 +32,7 @@ export function lossFindings(
   }
   return [
     ...refused.map((copy) => {
-      const words = isGone ? ofGoneCopy(copy, node) : ofCopy(copy, node, isUnreachable && mayBeOnDataDisk(copy));
+      const words = isGone ? ofGoneCopy(copy, node) : ofCopy(copy, machine, isUnreachable && mayBeOnDataDisk(copy));
       const isNameable = !copy.wholeSystem && !copy.mustBeDeleted;
       return blocker('last-copy', {
         node,
@@ -48,7 +49,7 @@ export function lossFindings(
       const what = copies.length === 1 ? copyName(copies[0]) : names;
       const isSure = copies.every((copy) => copy.place !== 'unknown' && !(isUnreachable && mayBeOnDataDisk(copy)));
       const fate = isGone ? `${copies.length === 1 ? 'was' : 'were'} lost` : `${isSure ? 'will' : 'may'} be deleted`;
-      const message = `${what} ${fate} with the VM of ${node}, and no other copy is known.`;
+      const message = `${what} ${fate} with ${machine}, and no other copy is known.`;
       const object = copies.length === 1 ? describeCopy(copies[0]) : `${copies.length} volumes`;
       return warning('last-copy-accepted', {
         node,
@@ -71,10 +72,10 @@ const UNCONFIRMED =
   'Its machine does not answer, so it cannot confirm that the directory is on its data disk. If it is on a user volume of ' +
   'that disk, nothing is lost. Then replace only this node.';
 
-function ofCopy(copy: LastCopy, node: string, isUnconfirmed: boolean): { message: string; next: WayOut } {
+function ofCopy(copy: LastCopy, machine: string, isUnconfirmed: boolean): { message: string; next: WayOut } {
   const next = person(isUnconfirmed ? UNCONFIRMED : (copy.mustBeDeleted ? capitalized : sentence)(copy.remedy));
   const loss = copy.place === 'unknown' || isUnconfirmed ? 'may' : 'would';
-  return { message: `${copyName(copy)} ${loss} be lost with the VM of ${node}, because ${ended(copy.why)}`, next };
+  return { message: `${copyName(copy)} ${loss} be lost with ${machine}, because ${ended(copy.why)}`, next };
 }
 
 /** Nothing is deleted any more, but its application would start on an empty disk, and a backup may still have the data. */

@@ -135,7 +135,7 @@ export function nodeStorageFindings(
   const volumes = departure.isDiskKept && !departure.keepsVm ? (snapshot.disks?.[node]?.volumes ?? []) : [];
   return [
     ...unopenableVolumes(node, volumes),
-    ...lossFindings(lost, node, settings, departure.isDiskKept && snapshot.dataDisks[node] === undefined),
+    ...lossFindings(lost, change, settings, departure.isDiskKept && snapshot.dataDisks[node] === undefined),
     ...noticeFindings(systems, node, departure, settings),
     ...obstacles.map((one) => obstacleFinding(one, node, 'rollout')),
     ...copies.flatMap(separation),

@@ -51,7 +51,7 @@ describe('the advice after a rollout of chosen nodes has stopped', () => {
     await site.expect(0, site.roll('laptop', { replace: ['w2'], nodes: ['w2'] }));
     assert.deepEqual(
       NODES.map((node) => site.outcomeOf(node)),
-      ['replaced', 'replaced', undefined],
+      ['finished', 'replaced', undefined],
     );
   });
 });

@@ -192,7 +192,7 @@ describe('driver/plan', () => {
     assert.equal(plan.remaining.length, 1);
   });
 
-  it('needs no new VM for Talos, memory or a patch release of Kubernetes', () => {
+  it('needs no new VM for Talos, memory or a newer Kubernetes', () => {
     const replaced = (paths: string[]) => {
       const event = vm('replace', 'w1', 'worker', 8004);
       Object.assign(event.resourcePreEvent?.metadata ?? {}, { diffs: paths });
@@ -205,7 +205,8 @@ describe('driver/plan', () => {
     assert.deepEqual(needs(['description', 'clone.vmId']), []);
     assert.deepEqual(needs(['description', 'memory.dedicated'], 'v1.34.2'), []);
     assert.deepEqual(needs(['description', 'bios']), ['bios changed']);
-    assert.deepEqual(needs(['description'], 'v1.35.0'), ['Kubernetes v1.34.1 -> v1.35.0']);
+    assert.deepEqual(needs(['description'], 'v1.35.0'), []);
+    assert.deepEqual(needs(['description'], 'v1.33.0'), ['Kubernetes v1.34.1 -> v1.33.0']);
   });
 
   it('recognizes a change of only Kubernetes, which an adopted machine gets in place', () => {

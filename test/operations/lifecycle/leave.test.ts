@@ -54,9 +54,9 @@ describe('leave steps', () => {
   });
 
   describe('the destroy of a whole cluster', () => {
-    const gate = (keepsDataDisk?: true): Promise<void> => {
+    const gate = (): Promise<void> => {
       const destroy = world.run('run-3');
-      const inputs = world.inputs('w1', keepsDataDisk && { keepsDataDisk });
+      const inputs = world.inputs('w1');
       return world.clock.run(leave('gate', inputs, destroy.ctx, destroy.deps));
     };
 
@@ -72,10 +72,8 @@ describe('leave steps', () => {
       assert.deepEqual(world.kubernetes.writes, []);
     });
 
-    it('shuts a VM down whose data disk is kept, so that no writes are lost', async () => {
+    it('shuts a VM with a data disk down, also if the state does not know that disk', async () => {
       await gate();
-      assert.deepEqual(world.proxmox.writes, []);
-      await gate(true);
       assert.match(world.proxmox.writes.join('\n'), /^POST \/nodes\/pve1\/qemu\/8011\/status\/shutdown/);
     });
 

@@ -115,7 +115,7 @@ describe('prox-ops inspect', () => {
     const planned = (await cluster.findings(NODES)).filter(({ topic }) => topic !== 'proxmox' && topic !== 'template');
     const { blockers, warnings } = (await inspect()).replacement;
     assert.equal(blockers.length, 2);
-    assert.deepEqual([...blockers, ...warnings].map(published), planned);
+    assert.deepEqual([...blockers, ...warnings].map(published), planned.map(published));
   });
 
   it('counts a volume on the system disk as lost in a replacement, and one on a data disk as kept', async () => {

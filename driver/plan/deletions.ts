@@ -5,7 +5,7 @@ import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { checkDeletion } from '@prox-ops/operations/deletion/check';
 import { type DoomedVm, vmText } from '@prox-ops/operations/deletion/doomed';
 import { deletionRefusal } from '@prox-ops/operations/deletion/refusal';
-import { unreadableDiskFindings } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
+import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
 import {
   type Consent,
   type Contents,
@@ -74,7 +74,7 @@ async function askAbout(
   const owner = ownerIn(state);
   if (entries.length === 0 || owner === undefined) return [];
   const witnesses = await witnessesOf(stack, state);
-  const rows = (await machines(witnesses.api).catch(unreadableDiskFindings)) ?? [];
+  const rows = (await machines(witnesses.api).catch(ignoreProxmoxError)) ?? [];
   const found = await fewAtOnce(entries, async (entry): Promise<Deletion | undefined> => {
     const vm = doomedVm(state, entry);
     const atMost = limitOf(vm);

@@ -1,6 +1,6 @@
 import { optionParts } from '@prox-ops/operations/clients/proxmox/options';
 import { readPath, type Reader } from '@prox-ops/operations/clients/proxmox/reads';
-import { unreadableDiskFindings } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
+import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
 import type { Findings } from './findings';
 import type { Pair } from './pairing';
 import { numberedValues } from './properties';
@@ -59,7 +59,7 @@ async function mappingOf(api: Reader, host: string, path: string): Promise<strin
 async function commandFor(api: Reader, name: string, host: string, path: string): Promise<string> {
   const [first = ''] = path.split(';');
   const all = await readPath<PciDevice[]>(api, `/nodes/${host}/hardware/pci?pci-class-blacklist=`).catch(
-    unreadableDiskFindings,
+    ignoreProxmoxError,
   );
   // An address without a function means all functions of the device.
   const found = all?.find(({ id }) => id === first || id === `${first}.0`);

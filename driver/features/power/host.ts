@@ -6,7 +6,7 @@ import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract'
 import type { StepInputs } from '@prox-ops/operations/step/step';
 import { HostDrain } from '@prox-ops/operations/methods/power/hostDrain';
 import { nodesOfHost } from '@prox-ops/operations/preflight/rules/cluster/host';
-import { unreadableDiskFindings } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
+import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
 import { hasNoout } from '@prox-ops/operations/preflight/rules/storage/hostCeph';
 import { returnToService, takeOutOfService } from '@prox-ops/operations/procedure/changeNodes';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -123,7 +123,7 @@ export async function resumeHost(run: NodeUpdateOptions, host: string, givesUp =
     );
   await changeAsUnit(run, unit, (one) => returnToService([method], one));
   await cleanUpAfterCrash(run, config);
-  const ceph = await proxmox.ceph?.().catch(unreadableDiskFindings);
+  const ceph = await proxmox.ceph?.().catch(ignoreProxmoxError);
   if (ceph && hasNoout(ceph, host)) {
     const message =
       'Ceph still has the flag noout, so it replaces no failed OSD. After the last host, run: ceph osd unset noout';

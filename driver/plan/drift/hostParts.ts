@@ -4,7 +4,7 @@ import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { readConfig } from '@prox-ops/operations/clients/proxmox/reads';
 import { readStorageEntries, type StorageEntry, storageOfVolume } from '@prox-ops/operations/clients/proxmox/volumes';
 import { ATTACHED, fileIn } from '@prox-ops/operations/dataDisk/holder';
-import { unreadableDiskFindings } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
+import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
 import { hostProblems, OTHER_TEMPLATE_IDS } from '@prox-ops/operations/preflight/rules/proxmox/proxmox';
 import { lacksDisk, templateRemoval } from '@prox-ops/operations/preflight/rules/proxmox/template';
 import type { WayOut } from '@prox-ops/operations/runtime/findings/finding';
@@ -32,7 +32,7 @@ export async function manualHostPartChanges(
   site: ProxmoxSite,
   all: Sides[],
 ): Promise<Drift[]> {
-  const storages = await readStorageEntries(proxmox.writer).catch(unreadableDiskFindings);
+  const storages = await readStorageEntries(proxmox.writer).catch(ignoreProxmoxError);
   if (!storages) return [];
   const nodes = all.filter(({ isOut, recorded }) => !isOut && !recorded.node.metal);
   const templates = state.resources().filter(({ type, inputs }) => type === VM_TYPE && inputs['template'] === true);
@@ -41,11 +41,11 @@ export async function manualHostPartChanges(
     const template = { vmId: Number(inputs['vmId']), name: String(inputs['name']), host: String(inputs['nodeName']) };
     const user = nodes.find(({ wanted }) => wanted.templateVmId === template.vmId && wanted.host === template.host);
     const changes =
-      (user && (await ofTemplate(proxmox, site, user.wanted.name, template).catch(unreadableDiskFindings))) ?? [];
+      (user && (await ofTemplate(proxmox, site, user.wanted.name, template).catch(ignoreProxmoxError))) ?? [];
     // The template of the previous release has no user, but a later upgrade deletes it.
     const node = (user ?? nodes[0])?.wanted.name;
     if (changes.length > 0 || node === undefined || owner === undefined || !hasOwnershipTag({ inputs })) return changes;
-    return (await unrecognized(proxmox, site, node, template, owner).catch(unreadableDiskFindings)) ?? [];
+    return (await unrecognized(proxmox, site, node, template, owner).catch(ignoreProxmoxError)) ?? [];
   });
   return [
     ...nodes.flatMap((sides) => [...ofStorages(sides, storages), ...ofDevices(sides, site)]),

@@ -2,7 +2,7 @@ import { keyOf } from '@prox-ops/operations/clients/diskSlots';
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import { readStorages, readVolumes, type VolumeRow } from '@prox-ops/operations/clients/proxmox/reads';
 import type { Api } from '@prox-ops/operations/dataDisk/holder';
-import { unreadableDiskFindings } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
+import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findings/finding';
 import { named } from '@prox-ops/operations/runtime/words';
 import { type NodePlan, planCluster } from '../../../config/plan';
@@ -66,12 +66,12 @@ interface SharedVolumes {
 
 /** Only the host's own list has the storages that are disabled or meant for other hosts. */
 async function sharedVolumes(api: Api, host: string): Promise<SharedVolumes> {
-  const storages = await readStorages(api, host).catch(unreadableDiskFindings);
+  const storages = await readStorages(api, host).catch(ignoreProxmoxError);
   if (!storages) return { shared: [], unread: 'all' };
   const asked = storages.filter(({ shared, content = '' }) => shared === 1 && content.split(',').includes('images'));
   const lists = await Promise.all(
     asked.map(async ({ storage, active }) =>
-      active === 1 ? readVolumes(api, host, storage, 'images').catch(unreadableDiskFindings) : undefined,
+      active === 1 ? readVolumes(api, host, storage, 'images').catch(ignoreProxmoxError) : undefined,
     ),
   );
   return {

@@ -1,5 +1,5 @@
 import { isUnbuilt, waitsForCluster } from '@prox-ops/operations/preflight/action';
-import { unreadableDiskFindings } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
+import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
 import { cephBeforeDelete } from '@prox-ops/operations/preflight/rules/storage/hostCeph';
 import { hasTemplate, templateDiskFindings } from '@prox-ops/operations/preflight/rules/proxmox/template';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findings/finding';
@@ -60,7 +60,7 @@ export async function deletedVmFindings({ stack, request, config, token, live }:
   const proxmox = await proxmoxOf(stack, config);
   const replaced = planCluster(config).nodes.filter((node) => deleted.some(({ name }) => name === node.name));
   return [
-    ...((await cephBeforeDelete(proxmox, deleted, request.settings).catch(unreadableDiskFindings)) ?? []),
+    ...((await cephBeforeDelete(proxmox, deleted, request.settings).catch(ignoreProxmoxError)) ?? []),
     ...missingPrivileges(token, await firewallNeeds(proxmox.writer, replaced)),
   ];
 }
@@ -72,7 +72,7 @@ export async function templateDisks({ stack, config, site, request }: RuleInput)
   const found = request.changes.map(async ({ name, template }) => {
     const isKept =
       template && hasTemplate(site, template) && !request.prepare.some(({ vmId }) => vmId === template.vmId);
-    return isKept ? ((await templateDiskFindings(writer, name, template).catch(unreadableDiskFindings)) ?? []) : [];
+    return isKept ? ((await templateDiskFindings(writer, name, template).catch(ignoreProxmoxError)) ?? []) : [];
   });
   return (await Promise.all(found)).flat();
 }

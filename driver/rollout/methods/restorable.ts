@@ -4,7 +4,7 @@ import { startKeptVm, startStoppedVm } from '@prox-ops/operations/lifecycle/stop
 import { hasPendingInstallation, runsNoneOf } from '@prox-ops/operations/methods/inPlace/bootEntry';
 import { lacksNewParts } from '@prox-ops/operations/methods/inPlace/otherForm';
 import { undoOf } from '@prox-ops/operations/methods/settings/revert';
-import { unreadableDiskFindings } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
+import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
 import type { ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
 import type { ChangeProgress } from '@prox-ops/operations/procedure/recovery';
 import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract/contract';
@@ -199,7 +199,7 @@ export class Restorable implements ChangeMethod {
     const node = ready?.inputs.node as NodeTarget | undefined;
     if (!node || node.metal) return false;
     const proxmox = await proxmoxOf(stack, await stackConfig(stack));
-    const site = await proxmox.site().catch(unreadableDiskFindings);
+    const site = await proxmox.site().catch(ignoreProxmoxError);
     const guest = site?.guests.find(({ vmid }) => vmid === node.vmId);
     if (!site || !guest) return lacksVm(site, node);
     return (await readVmDisks(proxmox.writer, site, guest)).lacksSystemDisk === true;

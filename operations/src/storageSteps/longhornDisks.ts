@@ -7,7 +7,7 @@ import type { DataLocation } from '../storage/backend.js';
 import { isOnDataDisk, mayBeOnDataDisk } from '../storage/dataDisk.js';
 import { readObjects } from '../storage/guard.js';
 import {
-  volumeLabel,
+  longhornVolumeIdentity,
   isHealthyReplica,
   isReplaced,
   LONGHORN_API,
@@ -131,7 +131,7 @@ async function removeReplicas(step: Step, lost: Replica[], all: Replica[]): Prom
   if (refused.length === 0) return;
   const cluster = await readObjects(kubernetes);
   const volumes = refused
-    .map((volume) => `${volumeLabel(volume, cluster).name} (Longhorn volume ${volume.name})`)
+    .map((volume) => `${longhornVolumeIdentity(volume, cluster).name} (Longhorn volume ${volume.name})`)
     .join(', ');
   throw new PreconditionFailed({
     message: `Longhorn cannot use the new disk of ${step.node.name}, because it still lists the last replica of ${volumes}, which was deleted with the old disk.`,

@@ -1,7 +1,7 @@
 import { machines, type ResourceRow } from '../clients/proxmox/guests.js';
 import { readConfig, readStorages, type VolumeRow } from '../clients/proxmox/reads.js';
 import { type Api, fileIn, otherUser } from '../dataDisk/holder.js';
-import { unreadableDiskFindings } from '../preflight/rules/storage/dataDisks.js';
+import { ignoreProxmoxError } from '../preflight/rules/storage/dataDisks.js';
 import type { Clock } from '../runtime/contract/contract.js';
 import { messageOf } from '../runtime/errors.js';
 
@@ -36,7 +36,7 @@ export async function findLeftoverDrive(api: Api, vm: VmWithDrive): Promise<stri
   if (!drive) return undefined;
   const rows = await machines(api);
   const present = rows.find(({ vmid }) => vmid === vm.vmId);
-  const config = present ? await readConfig(api, present).catch(unreadableDiskFindings) : {};
+  const config = present ? await readConfig(api, present).catch(ignoreProxmoxError) : {};
   if (!config || Object.values(config).some((option) => fileIn(option) === drive.volid)) return undefined;
   const user = await otherUser(api, rows, vm, drive.volid);
   const doubt = user ? `VM ${user.row.vmid} uses it` : await doubtAbout(api, vm, drive);
@@ -74,7 +74,7 @@ export async function removeLeftoverDrive(api: Api, vm: VmWithDrive, clock: Cloc
 /** One broken image keeps Ceph from listing a pool, although VMs can still be created there. So an error is no obstacle. */
 async function driveOf(api: Api, { vmId, host, storage }: VmWithDrive): Promise<VolumeRow | undefined> {
   const path = `/nodes/${host}/storage/${storage}/content?content=images&vmid=${vmId}`;
-  const volumes = await api.call<VolumeRow[]>('GET', path).catch(unreadableDiskFindings);
+  const volumes = await api.call<VolumeRow[]>('GET', path).catch(ignoreProxmoxError);
   return volumes?.find(({ volid }) => new RegExp(`[:/]vm-${vmId}-cloudinit(\\.qcow2)?$`).test(volid));
 }
 
@@ -99,7 +99,7 @@ async function wasLeftByDeletion(api: Api, vmId: number, volume: string): Promis
     for (const { upid } of deletions) {
       const log = await api
         .call<{ t: string }[]>('GET', `${tasks}/${encodeURIComponent(upid)}/log?limit=0`)
-        .catch(unreadableDiskFindings);
+        .catch(ignoreProxmoxError);
       if (log?.some(({ t }) => t.includes(`Could not remove disk '${volume}'`))) return true;
     }
   }

@@ -25,7 +25,7 @@ import { howToRestoreDisk } from '../acceptance.js';
 const { blocker, warning } = findingsAbout('storage');
 
 /** LINSTOR data in a cluster without a `linstor` section in the stack file: it would not be protected. */
-export function unguardedFindings(found: string): Finding {
+export function linstorNotConfigured(found: string): Finding {
   return blocker('linstor-not-configured', {
     object: 'LINSTOR',
     message: `The last copy of a LINSTOR volume could be deleted with its VM, because the cluster has ${found}.`,

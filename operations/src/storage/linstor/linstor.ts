@@ -46,7 +46,7 @@ import { holds } from '../../clients/kubernetesObjects.js';
 import type { NodeTarget, Settings } from '../../runtime/contract/contract.js';
 import type { RemainingWork } from '../../runtime/time/waiting.js';
 import type { Finding } from '../../runtime/findings/finding.js';
-import { evacuationOf, faultFindings, unguardedFindings, wrongController } from './findings.js';
+import { evacuationOf, faultFindings, linstorNotConfigured, wrongController } from './findings.js';
 import { batchRulesOf } from './batches.js';
 import { counted } from '../../runtime/words.js';
 import { person } from '../../runtime/findings/ways.js';
@@ -77,7 +77,7 @@ export const linstor: StorageBackend = async (source, cluster) => {
   if (view === 'unconfigured') {
     const found = missingSection(evidence);
     if (found === undefined) return undefined;
-    return { name: LINSTOR, copies: () => [], lastCopies: () => [], doubts: () => [unguardedFindings(found)] };
+    return { name: LINSTOR, copies: () => [], lastCopies: () => [], doubts: () => [linstorNotConfigured(found)] };
   }
   // The drain of a dead node taints it.
   const removals = new Map<string, StorageObstacle | undefined>();

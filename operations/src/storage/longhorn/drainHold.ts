@@ -2,7 +2,7 @@ import { listed } from '../../runtime/errors.js';
 import type { ClusterObjects } from '../../workloads/objects.js';
 import type { DrainHold } from '../backend.js';
 import { predictLonghornDrain, isDueToMove, type ReplicaFate } from './drainPolicy.js';
-import { volumeLabel, type LonghornObjects, type LonghornVolume } from './objects.js';
+import { longhornVolumeIdentity, type LonghornObjects, type LonghornVolume } from './objects.js';
 import { leftToRebuild, percent, progressOf, usedIn, workOn } from './progress.js';
 import { describeBlock } from './refusals.js';
 import type { Replicas } from './replicas.js';
@@ -31,7 +31,7 @@ const UNEXPLAINED: DrainHold = {
 export function holdOn(node: string, replicas: Replicas, objects: LonghornObjects, cluster: ClusterObjects): DrainHold {
   const nameOf = (volume: string): string => {
     const { metadata } = replicas.volume(volume) ?? {};
-    return metadata ? volumeLabel(metadata, cluster).name : volume;
+    return metadata ? longhornVolumeIdentity(metadata, cluster).name : volume;
   };
   const { fates, policy } = predictLonghornDrain(replicas, node);
   const ofReplicas = fates.flatMap((fate) => heldByReplica(fate, nameOf(fate.volume), policy, replicas));

@@ -19,7 +19,7 @@ import {
 import { type ClusterObjects, volumeHasData, identityOf, type Identity } from '../../workloads/objects.js';
 import {
   DRIVER,
-  volumeLabel,
+  longhornVolumeIdentity,
   endsWithPod,
   isHealthyReplica,
   isInstanceManager,
@@ -81,7 +81,7 @@ class Longhorn implements StorageSystem {
   volumes(): VolumeCopies[] {
     const { replicas } = this;
     return this.objects.volumes.map(({ metadata, spec: { numberOfReplicas: wanted, size } = {} }) => ({
-      ...volumeLabel(metadata, this.cluster),
+      ...longhornVolumeIdentity(metadata, this.cluster),
       object: `Longhorn volume ${metadata.name}`,
       copies: replicas
         .good(metadata.name, [])
@@ -181,7 +181,7 @@ class Longhorn implements StorageSystem {
       .filter(({ name }) => !replicas.isAttached(name) && replicas.good(name, [node]).length > 0)
       .filter(({ name }) => !(departure.returns && replicas.isRebuiltOffline(name)));
     if (volumes.length === 0) return [];
-    const names = volumes.map((volume) => volumeLabel(volume, this.cluster).name);
+    const names = volumes.map((volume) => longhornVolumeIdentity(volume, this.cluster).name);
     return [
       {
         code: 'longhorn-replica-lost',
@@ -274,7 +274,7 @@ function staying({ fates }: LonghornDrain): Replica[] {
 
 function lastCopy(volume: string, { metadata, spec }: Replica, cluster: ClusterObjects): LastCopy {
   return {
-    ...volumeLabel({ ...metadata, name: volume }, cluster),
+    ...longhornVolumeIdentity({ ...metadata, name: volume }, cluster),
     object: `Longhorn volume ${volume}`,
     why: `it has no healthy replica on another node and disk that are Ready: its last good one is on ${spec?.nodeID}`,
     remedy:
@@ -300,7 +300,7 @@ function withoutReplicas(
   const found = new Map<string, Identity>();
   for (const { metadata } of volumes)
     if (!located.has(metadata.name) && metadata.deletionTimestamp === undefined)
-      found.set(metadata.name, volumeLabel(metadata, cluster));
+      found.set(metadata.name, longhornVolumeIdentity(metadata, cluster));
   for (const volume of cluster.volumes.filter(volumeHasData)) {
     const { csi } = volume.spec ?? {};
     if (csi?.driver === DRIVER && !located.has(csi.volumeHandle))

@@ -4,7 +4,7 @@ import { type ClusterObjects, stayingUsers, usesVolume } from '../../workloads/o
 import { DEFAULT_POLICY, DRAIN_POLICY, isDueToMove, type BlockCause, type LonghornDrain } from './drainPolicy.js';
 import {
   endsWithPod,
-  volumeLabel,
+  longhornVolumeIdentity,
   isHealthyReplica,
   isInstanceManager,
   placeOfDisk,
@@ -24,7 +24,7 @@ export function neverDetached(node: string, objects: LonghornObjects, cluster: C
     .filter(({ status }) => status?.state === 'attached')
     .flatMap((volume): StorageObstacle[] => {
       const object = `Longhorn volume ${volume.metadata.name}`;
-      const { name } = volumeLabel(volume.metadata, cluster);
+      const { name } = longhornVolumeIdentity(volume.metadata, cluster);
       // A shared volume is attached to the node of its NFS server, which the drain moves.
       const staying = volume.spec?.accessMode === 'rwx' ? [] : stayingUsers(name, node, cluster);
       const endless = `The drain of ${node} would never end, because`;
@@ -108,7 +108,7 @@ export function neverReleased(
   // Two replicas of one volume may be on two disks of the node.
   const blocking = new Map(fates.flatMap((one) => (one.fate === 'blocks' ? [[one.volume, one] as const] : [])));
   return [...blocking].flatMap(([volume, one]): StorageObstacle[] => {
-    const { name } = volumeLabel({ ...one.replica.metadata, name: volume }, cluster);
+    const { name } = longhornVolumeIdentity({ ...one.replica.metadata, name: volume }, cluster);
     if (endsWithPod(name, cluster)) return [];
     const object = `Longhorn volume ${volume}`;
     const endless = `The drain of ${node} would never end, because`;

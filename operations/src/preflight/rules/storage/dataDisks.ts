@@ -17,7 +17,7 @@ export async function dataDiskFindings(api: Api, cluster: string, changes: NodeC
   const found = changes.map(async (change): Promise<Finding[]> => {
     const { name: node, vmId, vmHost, host = '', dataSlots } = change;
     const user = { cluster, node, vmId, host: vmHost ?? host, slots: dataSlots };
-    const problem = await findProblem(api, user, change).catch(unreadableDiskFindings);
+    const problem = await findProblem(api, user, change).catch(ignoreProxmoxError);
     if (!problem) return [];
     const { message, next = '' } = problem;
     const way = problem instanceof HasSnapshots ? problem.way : person(capitalized(next));
@@ -40,6 +40,6 @@ async function findProblem(api: Api, user: DiskUser, change: NodeChange): Promis
 }
 
 /** A VM or host that does not answer has its own finding. */
-export function unreadableDiskFindings(error: unknown): undefined {
+export function ignoreProxmoxError(error: unknown): undefined {
   if (!(error instanceof ProxmoxError)) throw error;
 }

@@ -1,6 +1,5 @@
-import { spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 
-/** Result of a program. */
 export interface ProgramResult {
   /** Exit code; undefined when a signal killed the program. */
   readonly code: number | undefined;
@@ -11,34 +10,20 @@ export interface ProgramResult {
 export interface ProgramOptions {
   readonly cwd?: string;
   readonly env?: NodeJS.ProcessEnv;
-  readonly signal?: AbortSignal | undefined;
-  /** Kills the program after this many milliseconds. */
   readonly killAfterMs?: number;
 }
 
-/**
- * Runs a program without input and waits until it ends.
- * @throws Error when it cannot be started (code ENOENT, EACCES) or when `signal` is aborted (name AbortError).
- */
+/** Node's `execFile`, without input, and with a failure as a result. @throws Error when the program cannot be started. */
 export function runProgram(
   program: string,
   args: readonly string[],
-  options: ProgramOptions = {},
+  { killAfterMs: timeout, ...options }: ProgramOptions = {},
 ): Promise<ProgramResult> {
-  const { cwd, env, signal, killAfterMs } = options;
-  const killSignal = killAfterMs === undefined ? 'SIGTERM' : 'SIGKILL';
   return new Promise((resolve, reject) => {
-    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], cwd, env, signal, killSignal });
-    // The timer of `spawn` would outlive a program that cannot start, and keep this process from ending.
-    const timer = killAfterMs === undefined ? undefined : setTimeout(() => child.kill(killSignal), killAfterMs).unref();
-    let stdout = '';
-    let stderr = '';
-    child.stdout.setEncoding('utf8').on('data', (text: string) => (stdout += text));
-    child.stderr.setEncoding('utf8').on('data', (text: string) => (stderr += text));
-    child.on('error', reject);
-    child.on('close', (code) => {
-      clearTimeout(timer);
-      resolve({ code: code ?? undefined, stdout, stderr });
-    });
+    const limits = { timeout, killSignal: 'SIGKILL', maxBuffer: Infinity } as const;
+    execFile(program, args, { ...options, ...limits }, (error, stdout, stderr) => {
+      if (typeof error?.code === 'string') reject(error as Error);
+      else resolve({ code: error ? (error.code ?? undefined) : 0, stdout, stderr });
+    }).stdin?.end();
   });
 }

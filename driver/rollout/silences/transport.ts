@@ -1,6 +1,5 @@
 import { request as httpRequest, type RequestOptions } from 'node:http';
 import { request as httpsRequest } from 'node:https';
-import type { Duplex } from 'node:stream';
 import { urlToHttpOptions } from 'node:url';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { exchange, type HttpAnswer } from '@prox-ops/operations/clients/http';
@@ -51,7 +50,7 @@ export function serviceTransport(connect: () => Promise<Kubernetes>, access: Ser
       try {
         if (isInCluster)
           return await exchange(httpRequest, { ...sent, host: addresses[0], agent: false }, body, TIMEOUT);
-        const stream = await inTime(kubernetes.openPort(namespace, targetRef?.name ?? '', port));
+        const stream = await kubernetes.openPort(namespace, targetRef?.name ?? '', port, TIMEOUT);
         const forwarded = { ...sent, host: name, createConnection: () => stream };
         return await exchange(httpRequest, forwarded, body, TIMEOUT).finally(() => stream.destroy());
       } catch (error) {
@@ -60,15 +59,4 @@ export function serviceTransport(connect: () => Promise<Kubernetes>, access: Ser
     }
     throw failure;
   };
-}
-
-/** The API server waits for a kubelet that does not answer. */
-function inTime(opening: Promise<Duplex>): Promise<Duplex> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => {
-      reject(new Error(`no port-forward within ${TIMEOUT / 1000} s`));
-      opening.then((stream) => stream.destroy()).catch(() => undefined);
-    }, TIMEOUT);
-    void opening.then(resolve, reject).finally(() => clearTimeout(timer));
-  });
 }

@@ -168,15 +168,15 @@ export class KubernetesClient {
     });
   }
 
-  /** A byte stream to a port of a pod. */
-  async openPort(namespace: string, pod: string, port: number): Promise<Duplex> {
+  /** A byte stream to a port of a pod. @param timeout milliseconds for opening it. */
+  async openPort(namespace: string, pod: string, port: number, timeout?: number): Promise<Duplex> {
     assertPermitted('get', `/api/v1/namespaces/${namespace}/pods/${pod}/portforward`);
     const server = this.current.href.replace(/\/$/, '');
     const config: Kubeconfig = {
       getCurrentCluster: () => ({ ...this.config.getCurrentCluster(), server }),
       applyToHTTPSOptions: (options) => this.config.applyToHTTPSOptions(options),
     };
-    return openPort(config, namespace, pod, port);
+    return openPort(config, namespace, pod, port, timeout);
   }
 
   /** Why this one API server is not ready; undefined if it is. Every authenticated user has this permission. */

@@ -1,3 +1,4 @@
+import { retry } from '@prox-ops/operations/runtime/time/retry';
 import { Blocked } from '../../run/exit';
 
 /** The user at the terminal. Without one, every question gets its default. */
@@ -16,15 +17,13 @@ const ATTEMPTS = 5;
  * @param given the answer of an option or variable. A wrong one ends the command.
  */
 export async function untilRight<T>(dialog: Dialog, given: unknown, ask: () => Promise<T>): Promise<T> {
-  for (let attempt = 1; attempt < ATTEMPTS && dialog.interactive === true && given === undefined; attempt += 1) {
-    try {
-      return await ask();
-    } catch (error) {
-      if (!(error instanceof Blocked)) throw error;
-      dialog.report(error.message);
-    }
-  }
-  return ask();
+  return retry(ask, {
+    attempts: dialog.interactive === true && given === undefined ? ATTEMPTS : 1,
+    ifError: (error) => {
+      if (error instanceof Blocked) dialog.report(error.message);
+      return error instanceof Blocked;
+    },
+  });
 }
 
 export const refused = (sentence: string): Blocked => new Blocked(`${sentence}.`);

@@ -1,9 +1,10 @@
-import { setTimeout } from 'node:timers/promises';
 import { packagePath } from '../runtime/files/packagePath';
 import type { V1Node } from '@kubernetes/client-node';
 import type { Clock } from '../runtime/contract/contract.js';
 import { until } from '../runtime/time/waiting.js';
 import type { FirstRelease } from './firstRelease.js';
+import { retry } from '../runtime/time/retry.js';
+import { realClock } from '../runtime/time/clock.js';
 
 export type GitOpsTool = 'flux' | 'argocd';
 
@@ -98,18 +99,18 @@ export function clusterContents(kubeconfig: string): ClusterContents {
   return {
     nodes: async () => (await config.makeApiClient(library.CoreV1Api).listNode()).items,
     async objects(kind) {
-      for (let attempt = 1; ; attempt += 1) {
-        try {
-          const { items } = (await custom.listClusterCustomObject(kind)) as { items: { metadata: { name: string } }[] };
-          return items.map(({ metadata }) => metadata.name);
-        } catch (error) {
-          const status = error instanceof library.ApiException ? error.code : undefined;
-          if (status === 404) return [];
-          // The API server asks for patience while it prepares a kind that was defined a moment ago.
-          if (status !== 429 || attempt === ATTEMPTS) throw error;
-          await setTimeout(1000);
-        }
-      }
+      const hasStatus = (error: unknown, status: number): boolean =>
+        error instanceof library.ApiException && error.code === status;
+      const { items } = (await retry(() => custom.listClusterCustomObject(kind), {
+        attempts: ATTEMPTS,
+        // The API server asks for patience while it prepares a kind that was defined a moment ago.
+        ifError: (error) => hasStatus(error, 429),
+        pause: { clock: realClock, ms: 1000 },
+      }).catch((error: unknown) => {
+        if (hasStatus(error, 404)) return { items: [] };
+        throw error;
+      })) as { items: { metadata: { name: string } }[] };
+      return items.map(({ metadata }) => metadata.name);
     },
   };
 }

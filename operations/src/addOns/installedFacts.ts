@@ -3,6 +3,7 @@ import type { Clock } from '../runtime/contract/contract.js';
 import { type ClusterContents, isReady } from './firstGitOps.js';
 import type { AdminRequest } from './firstManifest.js';
 import { type FirstRelease, type HelmRevision, revisionOf } from './firstRelease.js';
+import { retry } from '../runtime/time/retry.js';
 
 /** What a cluster has of the add-ons. Each function throws if the API does not answer. */
 export interface InstalledFacts extends Pick<ClusterContents, 'objects'> {
@@ -19,13 +20,12 @@ const ATTEMPTS = 15;
 export function installedFacts(send: AdminRequest, clock: Clock): InstalledFacts {
   /** Empty if the cluster does not know the kind. */
   async function list<Item>(path: string, query: Record<string, string> = {}): Promise<Item[]> {
-    for (let attempt = 1; ; attempt += 1) {
-      const { status, text } = await send(`${path}?${new URLSearchParams(query).toString()}`);
-      if (status === 200) return (JSON.parse(text) as { items: Item[] }).items;
-      if (status === 404) return [];
-      if (status !== 429 || attempt === ATTEMPTS) throw new Error(`Kubernetes answered ${path} with ${status}.`);
-      await clock.delay(1000);
-    }
+    const ask = (): ReturnType<AdminRequest> => send(`${path}?${new URLSearchParams(query).toString()}`);
+    const pause = { clock, ms: 1000 };
+    const { status, text } = await retry(ask, { attempts: ATTEMPTS, ifResult: (one) => one.status === 429, pause });
+    if (status === 200) return (JSON.parse(text) as { items: Item[] }).items;
+    if (status === 404) return [];
+    throw new Error(`Kubernetes answered ${path} with ${status}.`);
   }
   return {
     helmRevisions: async ({ name, namespace }) => {

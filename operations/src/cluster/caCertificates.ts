@@ -9,6 +9,7 @@ import { ended, named } from '../runtime/words.js';
 import { documentsOf } from '../talosForm/documents.js';
 import type { WayOut } from '../runtime/findings/finding.js';
 import { commandAfter, person, withText } from '../runtime/findings/ways.js';
+import { retry } from '../runtime/time/retry.js';
 
 /** Where a machine configuration has the certificate of each CA. A worker has only the first two. */
 const PLACES = {
@@ -50,16 +51,14 @@ export async function askAuthenticated<T>(
     );
   const first = await ask();
   if (first.machine !== 'of other CA') return first;
-  for (let attempt = 1; ; attempt++) {
-    try {
-      const { stage } = await talos.maintenanceStatus(address);
-      return stage === 'maintenance' ? { machine: 'in maintenance' } : { machine: 'silent', why: `Talos is ${stage}` };
-    } catch (error) {
-      // It may have got our configuration between the two requests.
-      if (error instanceof TalosError && error.trouble === 'foreign') return ask();
-      const why = messageOf(error);
-      if (attempt === ATTEMPTS || !CUT_OFF.test(why)) return { machine: 'silent', why };
-    }
+  const isForeign = (error: unknown): boolean => error instanceof TalosError && error.trouble === 'foreign';
+  const ifError = (error: unknown): boolean => !isForeign(error) && CUT_OFF.test(messageOf(error));
+  try {
+    const { stage } = await retry(() => talos.maintenanceStatus(address), { attempts: ATTEMPTS, ifError });
+    return stage === 'maintenance' ? { machine: 'in maintenance' } : { machine: 'silent', why: `Talos is ${stage}` };
+  } catch (error) {
+    // It may have got our configuration between the two requests.
+    return isForeign(error) ? ask() : { machine: 'silent', why: messageOf(error) };
   }
 }
 

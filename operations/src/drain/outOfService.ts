@@ -1,5 +1,4 @@
 import type { V1Taint } from '@kubernetes/client-node';
-import { KubernetesError } from '../clients/kubernetes.js';
 import type { Node } from '../clients/kubernetesObjects.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step/step.js';
@@ -8,6 +7,7 @@ import { refuseRemoval } from '../storage/linstor/satelliteRemoval.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { fenced } from '../lease/rolloutLease.js';
 import { isDeclaredOff, isUnreachable, OUT_OF_SERVICE } from '../cluster/unreachableNodes.js';
+import { isConflict, retryOnConflict } from '../node/taints.js';
 
 /** Marks the taint as ours, with the run's id. A taint that prox-ops did not set stays. */
 const DECLARED_BY = 'prox-ops.io/out-of-service-by';
@@ -55,19 +55,16 @@ async function isOff(step: Step): Promise<boolean> {
 
 /** A patch replaces the whole list. The resourceVersion keeps taints that controllers set meanwhile. */
 async function changeTaints(step: Step, change: (taints: V1Taint[]) => V1Taint[], run: string | null): Promise<void> {
-  for (let attempt = 0; attempt < WRITE_TRIES; attempt++) {
+  await retryOnConflict(async () => {
     const node = await readNode(step);
     if (!node) return;
     const { resourceVersion } = node.metadata;
     const metadata = { ...(resourceVersion !== undefined && { resourceVersion }), annotations: { [DECLARED_BY]: run } };
     const patch = { metadata, spec: { taints: change(node.spec?.taints ?? []) } };
-    try {
-      await fenced(step, () => step.session.kubernetes.patch(nodePath(step.node.name), patch));
-      return;
-    } catch (error) {
-      if (!(error instanceof KubernetesError) || error.status !== 409) throw error;
-    }
-  }
-  const message = `Its taints could not be changed, because another program changed the node during each of ${WRITE_TRIES} attempts.`;
-  throw new PreconditionFailed({ message, remedy: { next: 'retry' } });
+    await fenced(step, () => step.session.kubernetes.patch(nodePath(step.node.name), patch));
+  }, WRITE_TRIES).catch((error: unknown) => {
+    if (!isConflict(error)) throw error;
+    const message = `Its taints could not be changed, because another program changed the node during each of ${WRITE_TRIES} attempts.`;
+    throw new PreconditionFailed({ message, remedy: { next: 'retry' } });
+  });
 }

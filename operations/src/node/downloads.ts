@@ -5,6 +5,7 @@ import { type TalosWriter, writeTo } from '../clients/talosWrites.js';
 import type { StepContext } from '../runtime/contract/contract.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { OVER, until, type RemainingWork, type PollResult } from '../runtime/time/waiting.js';
+import { retry } from '../runtime/time/retry.js';
 
 const MIB = 2 ** 20;
 /** The store shrinks when an image is unpacked, but also when a download starts again, which may repeat for ever. */
@@ -35,16 +36,15 @@ export async function pullImage(machine: Machine, image: string, namespace = 'sy
   const over = new AbortController();
   const downloads = new Downloads(machine, LONGEST_STANDSTILL);
   let interruption = '';
-  const pull = async (): Promise<void> => {
-    for (;;)
-      try {
-        return await writeTo({ talos: session.talos, node }, 'pullImage', image, namespace, LONGEST_PULL, over.signal);
-      } catch (error) {
-        if (!isInterrupted(error)) throw error;
-        interruption = ` Its last attempt failed (${error.message}).`;
-        await ctx.clock.delay(LOOK_EVERY, over.signal);
-      }
-  };
+  const pull = (): Promise<void> =>
+    retry(() => writeTo({ talos: session.talos, node }, 'pullImage', image, namespace, LONGEST_PULL, over.signal), {
+      attempts: Infinity,
+      ifError: (error) => {
+        if (isInterrupted(error)) interruption = ` Its last attempt failed (${error.message}).`;
+        return isInterrupted(error);
+      },
+      pause: { clock: ctx.clock, ms: LOOK_EVERY, signal: over.signal },
+    });
   const watched = until<never>({
     clock: ctx.clock,
     signal: AbortSignal.any([ctx.signal, over.signal]),

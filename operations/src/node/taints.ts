@@ -3,6 +3,7 @@ import type { Node } from '../clients/kubernetesObjects.js';
 import type { LifecycleInputs } from '../runtime/contract/contract.js';
 import { nodePath } from './cordon.js';
 import { refuseRemoval } from '../storage/linstor/satelliteRemoval.js';
+import { retry } from '../runtime/time/retry.js';
 
 export interface Taint {
   key: string;
@@ -34,14 +35,12 @@ export async function setTaints(kubernetes: Kubernetes, name: string, wanted: Ta
 }
 
 /** @param write reads a Node, and patches it with its resourceVersion, because a patch replaces all taints. */
-export async function retryOnConflict<T>(write: () => Promise<T>): Promise<T> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await write();
-    } catch (error) {
-      if (!(error instanceof KubernetesError) || error.status !== 409 || attempt === WRITE_TRIES) throw error;
-    }
-  }
+export function retryOnConflict<T>(write: () => Promise<T>, attempts = WRITE_TRIES): Promise<T> {
+  return retry(write, { attempts, ifError: isConflict });
+}
+
+export function isConflict(error: unknown): boolean {
+  return error instanceof KubernetesError && error.status === 409;
 }
 
 function patchOf({ metadata: { annotations = {}, resourceVersion }, spec }: Node, wanted: Taint[]): object | undefined {

@@ -4,6 +4,7 @@ import { type Api, fileIn, otherUser } from '../dataDisk/holder.js';
 import { ignoreProxmoxError } from '../preflight/rules/storage/dataDisks.js';
 import type { Clock } from '../runtime/contract/contract.js';
 import { messageOf } from '../runtime/errors.js';
+import { retry } from '../runtime/time/retry.js';
 
 /*
  * The cloud-init drive is the only volume of a VM with a fixed name, so only its leftover keeps Proxmox from creating the next
@@ -15,6 +16,8 @@ const LARGEST = 32 * 2 ** 20;
 /** Ceph refuses to delete an image for 30 s after its VM was killed. */
 const TRIES = 10;
 const BETWEEN_TRIES = 10_000;
+
+class NotDeleted extends Error {}
 
 /** A VM that is about to be created. */
 export interface VmWithDrive {
@@ -53,22 +56,22 @@ export async function findLeftoverDrive(api: Api, vm: VmWithDrive): Promise<stri
  */
 export async function removeLeftoverDrive(api: Api, vm: VmWithDrive, clock: Clock): Promise<string | undefined> {
   const { name, host, storage } = vm;
-  for (let left = TRIES - 1; ; left--) {
+  const remove = async (): Promise<string | undefined> => {
     const volume = await findLeftoverDrive(api, vm);
     if (volume === undefined) return undefined;
-    try {
-      await api.task(host, 'DELETE', `/nodes/${host}/storage/${storage}/content/${encodeURIComponent(volume)}`);
-      return volume;
-    } catch (error) {
-      if (left === 0)
-        throw new Error(
+    await api
+      .task(host, 'DELETE', `/nodes/${host}/storage/${storage}/content/${encodeURIComponent(volume)}`)
+      .catch((error: unknown) => {
+        throw new NotDeleted(
           `${name} cannot get a new VM, because Proxmox does not delete the old cloud-init drive: ${messageOf(error)}. ` +
             `Run on ${host}: pvesm free ${volume}`,
           { cause: error },
         );
-    }
-    await clock.delay(BETWEEN_TRIES);
-  }
+      });
+    return volume;
+  };
+  const pause = { clock, ms: BETWEEN_TRIES };
+  return retry(remove, { attempts: TRIES, ifError: (error) => error instanceof NotDeleted, pause });
 }
 
 /** One broken image keeps Ceph from listing a pool, although VMs can still be created there. So an error is no obstacle. */

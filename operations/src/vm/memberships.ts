@@ -10,6 +10,7 @@ import { LEFT_TO_DO } from '../runtime/findings/leftToDo.js';
 import { until, type PollResult } from '../runtime/time/waiting.js';
 import { restoreNotes } from './notes.js';
 import { plannedVm } from './plannedVm.js';
+import { retry } from '../runtime/time/retry.js';
 
 /** Seconds. The HA manager reads its configuration every 10 s. */
 const HA_LETS_GO = 120;
@@ -93,11 +94,11 @@ export async function restoreMemberships(step: Step): Promise<void> {
   if (!saved) return;
   const { memberships } = step.session.proxmox;
   const restore = (): Promise<string[]> => memberships.restore(step.node.vmId, saved);
-  let refused = await fenced(step, restore);
-  for (let left = TRIES - 1; left > 0 && refused.some((text) => TEMPORARY.test(text)); left--) {
-    await step.ctx.clock.delay(BETWEEN_TRIES, step.ctx.signal);
-    refused = await fenced(step, restore);
-  }
+  const refused = await retry(() => fenced(step, restore), {
+    attempts: TRIES,
+    ifResult: (refusals) => refusals.some((text) => TEMPORARY.test(text)),
+    pause: { clock: step.ctx.clock, ms: BETWEEN_TRIES, signal: step.ctx.signal },
+  });
   const restored = inWords(refused.length === 0 ? saved : inBoth(saved, await memberships.read(step.node.vmId)));
   if (restored !== '') step.report(`set again in Proxmox: ${restored}`);
   for (const command of refused)

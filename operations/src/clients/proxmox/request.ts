@@ -9,6 +9,7 @@ import { runContext } from '../../runtime/contract/runContext.js';
 import type { CertificateTrouble } from '../../runtime/read.js';
 import { certificateTrouble } from '../certificates.js';
 import { connectionFailure } from '../localNetwork.js';
+import { retry } from '../../runtime/time/retry.js';
 
 const READ_TRIES = 3;
 const NO_ROUTE = 595;
@@ -114,17 +115,13 @@ function explanation(reason: string, { message, errors }: Partial<Body<unknown>>
  * works on it, and three hanging requests occupy all workers of a host.
  */
 async function answerTo(access: Access, method: string, path: string, timeout: number): Promise<HttpAnswer> {
-  let failure: unknown;
-  for (let attempt = 0; attempt < (method === 'GET' ? READ_TRIES : 1); attempt++) {
-    try {
-      return await send(access, method, path, timeout);
-    } catch (error) {
-      failure = error;
-      if (!/^(ECONNRESET|ECONNREFUSED|EPIPE)$/.test((error as NodeJS.ErrnoException).code ?? '')) break;
-    }
-  }
-  const message = `Proxmox did not answer ${method} ${path}: ${connectionFailure(failure)}`;
-  throw new ProxmoxError(message, undefined, certificateTrouble(failure));
+  return retry(() => send(access, method, path, timeout), {
+    attempts: method === 'GET' ? READ_TRIES : 1,
+    ifError: (error) => /^(ECONNRESET|ECONNREFUSED|EPIPE)$/.test((error as NodeJS.ErrnoException).code ?? ''),
+  }).catch((error: unknown) => {
+    const message = `Proxmox did not answer ${method} ${path}: ${connectionFailure(error)}`;
+    throw new ProxmoxError(message, undefined, certificateTrouble(error));
+  });
 }
 
 function send({ endpoint, token }: Access, method: string, path: string, timeout: number): Promise<HttpAnswer> {

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { createReadStream, createWriteStream, mkdirSync, renameSync, rmSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -43,7 +43,11 @@ export class Downloader {
       const found = await this.repeated(() => this.save(source.url, archive, onBytes));
       if (found !== expected) throw new Error(`${source.url} is damaged: its SHA-256 is ${found}, not ${expected}`);
       if (source.archiveMember === undefined) renameSync(archive, target);
-      else await unpack(archive, source.archiveMember, target);
+      else {
+        await unpack(archive, source.archiveMember, target);
+        // Fails if another process has taken over the lock and emptied the folder, which may have cost unpacked files.
+        rmSync(archive);
+      }
     } catch (error) {
       rmSync(target, { force: true, recursive: true });
       throw error;
@@ -67,48 +71,38 @@ export class Downloader {
   /** @returns the file's SHA-256 in hexadecimal. */
   private async save(url: string, file: string, onBytes?: OnBytes): Promise<string> {
     const hash = createHash('sha256');
-    const output = createWriteStream(file);
-    const chunks = this.chunks(url, onBytes);
-    await pipeline(async function* () {
-      for await (const chunk of chunks) {
-        hash.update(chunk);
-        yield chunk;
-      }
-    }, output);
+    await pipeline(this.chunks(url, onBytes), createWriteStream(file));
+    await pipeline(createReadStream(file), hash);
     return hash.digest('hex');
   }
 
   private async *chunks(url: string, onBytes?: OnBytes): AsyncGenerator<Uint8Array> {
-    const limit = new Timeout();
+    const response = await this.answer(url);
+    const total = Number(response.headers.get('content-length')) || undefined;
+    let received = 0;
     try {
-      const response = await this.answer(url, limit);
-      const total = Number(response.headers.get('content-length')) || undefined;
-      let received = 0;
-      for await (const chunk of bodyOf(url, response)) {
-        limit.restart(STALL_TIMEOUT_MS, `${url} sent no data for ${STALL_TIMEOUT_MS / 1000} s`);
-        received += chunk.length;
-        onBytes?.(received, total);
+      for await (const chunk of (response.body ?? []) as AsyncIterable<Uint8Array>) {
+        onBytes?.((received += chunk.length), total);
         yield chunk;
       }
-    } finally {
-      limit.clear();
+    } catch (error) {
+      const hasStalled = codeOf(error) === 'UND_ERR_BODY_TIMEOUT';
+      const why = hasStalled ? `no data for ${STALL_TIMEOUT_MS / 1000} s` : messageWithCause(error);
+      throw new Interrupted(`the download of ${url} was interrupted (${why})`);
     }
   }
 
-  private async answer(url: string, limit: Timeout): Promise<Response> {
+  private async answer(url: string): Promise<Response> {
     const { host } = new URL(url);
     const known = this.unreachable.get(host);
     if (known !== undefined) throw new Error(known);
-    limit.restart(RESPONSE_TIMEOUT_MS, `${host} did not answer within ${RESPONSE_TIMEOUT_MS / 1000} s`);
-    const response = await get(url, limit.signal).catch((error: unknown) => {
+    const response = await get(url).catch((error: unknown) => {
       const message = `${host} is unreachable (${messageWithCause(error)})`;
-      const { code = '' } = ((error as Error).cause ?? {}) as { code?: string };
-      if (this.reached.has(host) || CUT_CONNECTION.includes(code)) throw new Interrupted(message);
+      if (this.reached.has(host) || CUT_CONNECTION.includes(codeOf(error))) throw new Interrupted(message);
       this.unreachable.set(host, message);
       throw new Error(message);
     });
     this.reached.add(host);
-    limit.restart(STALL_TIMEOUT_MS, `${url} sent no data for ${STALL_TIMEOUT_MS / 1000} s`);
     if (response.status !== 200) {
       await response.body?.cancel();
       const message = `${url} answered with HTTP status ${response.status}`;
@@ -118,28 +112,8 @@ export class Downloader {
   }
 }
 
-async function* bodyOf(url: string, response: Response): AsyncGenerator<Uint8Array> {
-  try {
-    yield* (response.body ?? []) as AsyncIterable<Uint8Array>;
-  } catch (error) {
-    throw new Interrupted(`the download of ${url} was interrupted (${messageWithCause(error)})`);
-  }
-}
-
-/** A timeout that can be restarted. */
-class Timeout {
-  private readonly controller = new AbortController();
-  private timer: NodeJS.Timeout | undefined;
-  readonly signal = this.controller.signal;
-
-  restart(ms: number, message: string): void {
-    this.clear();
-    this.timer = setTimeout(() => this.controller.abort(new Error(message)), ms);
-  }
-
-  clear(): void {
-    clearTimeout(this.timer);
-  }
+function codeOf(error: unknown): string {
+  return ((error as Error).cause as { code?: string } | undefined)?.code ?? '';
 }
 
 /** Finds the SHA-256 of `name` in a checksum file: a 'SHA256  NAME' line, or the file's only word. */
@@ -164,13 +138,14 @@ async function unpack(archive: string, member: string, target: string): Promise<
   const reading = pipeline(createReadStream(archive), createGunzip(), entries);
   // Awaited below. Until then, an invalid archive must not cause an unhandled rejection.
   reading.catch(() => undefined);
-  const isFolder = member.endsWith('/');
-  if (isFolder) mkdirSync(target, { recursive: true });
   for await (const entry of entries) {
     const { name, type } = entry.header;
-    if (type === 'file' && member === (isFolder ? `${dirname(name)}/` : name)) {
+    const path = relative(member, name);
+    if (type === 'file' && !path.startsWith('..')) {
       found = true;
-      await pipeline(entry, createWriteStream(isFolder ? join(target, basename(name)) : target, { mode: 0o755 }));
+      const file = join(target, path);
+      mkdirSync(dirname(file), { recursive: true });
+      await pipeline(entry, createWriteStream(file, { mode: 0o755 }));
     } else entry.resume();
   }
   await reading;
@@ -178,12 +153,16 @@ async function unpack(archive: string, member: string, target: string): Promise<
 }
 
 /** A GET request that honours HTTPS_PROXY and NO_PROXY. */
-async function get(url: string, signal: AbortSignal): Promise<Response> {
+async function get(url: string): Promise<Response> {
   // Loaded on demand: most commands download nothing.
   const { Agent, EnvHttpProxyAgent, fetch } = await import('undici');
   const httpsProxy = [process.env['https_proxy'], process.env['HTTPS_PROXY']].find(Boolean);
-  const connect = { timeout: RESPONSE_TIMEOUT_MS };
+  const options = { connect: { timeout: RESPONSE_TIMEOUT_MS }, bodyTimeout: STALL_TIMEOUT_MS };
   const dispatcher =
-    url.startsWith('https:') && httpsProxy ? new EnvHttpProxyAgent({ httpsProxy, connect }) : new Agent({ connect });
-  return fetch(url, { signal, dispatcher });
+    url.startsWith('https:') && httpsProxy ? new EnvHttpProxyAgent({ httpsProxy, ...options }) : new Agent(options);
+  // undici's headersTimeout would not cover the wait for a proxy's tunnel.
+  const limit = new AbortController();
+  const late = new Error(`${new URL(url).host} did not answer within ${RESPONSE_TIMEOUT_MS / 1000} s`);
+  const timer = setTimeout(() => limit.abort(late), RESPONSE_TIMEOUT_MS);
+  return fetch(url, { signal: limit.signal, dispatcher }).finally(() => clearTimeout(timer));
 }

@@ -50,6 +50,13 @@ export async function ensureSpecs(
   return new ToolRun(specs, { cacheDir, progress, builds, go }).resolve();
 }
 
+/** The path of a tool for which only the official download will do. @throws Error with the reason why there is none. */
+export function ensureDownload(spec: ToolSpec, progress: ToolReporter): Promise<string> {
+  return new ToolRun([spec], { cacheDir: defaultCacheDirectory(), progress, builds: false, go: undefined }).download(
+    spec,
+  );
+}
+
 function switchIsOn(name: string): boolean {
   const value = process.env[name] ?? '';
   if (!['', '0', '1'].includes(value)) throw new ToolsError(`${name}: expected 0 (off) or 1 (on), found "${value}"`);
@@ -90,6 +97,18 @@ class ToolRun {
     for (const spec of this.missing()) await this.install(spec, () => this.build(spec));
     this.settings.progress({ kind: 'finished', total: this.specs.length, ms: Date.now() - this.started });
     return this.paths;
+  }
+
+  async download(spec: ToolSpec): Promise<string> {
+    const slot = this.downloadSlot(spec);
+    const { download } = spec;
+    if (!download) throw new ToolsError(`${spec.name} has no download for this machine`);
+    if (!slot) throw new ToolsError('downloads are off, because PROX_OPS_TOOLS_DOWNLOAD is 0');
+    if (!slot.isComplete())
+      await this.install(spec, () =>
+        this.fill(spec, slot, 'download', (partial) => this.fetch(spec, download, partial)),
+      );
+    return slot.program;
   }
 
   private missing(): ToolSpec[] {
@@ -227,7 +246,7 @@ class ToolRun {
   ): Promise<void> {
     const startedAt = Date.now();
     const onWait = (pid: number) => this.phase(spec, 'waiting', `process ${pid} is installing it`);
-    await withLock(slot.lock, { onWait }, async () => {
+    await withLock(slot.directory, { onWait }, async () => {
       if (slot.isComplete()) return this.ready(spec, 'cache', slot.program, Date.now() - startedAt);
       const partial = slot.prepare();
       await make(partial);

@@ -1,4 +1,3 @@
-export { isAlive, processStart } from './alive';
 export { TOOL_NAMES, type ToolName } from './catalog';
 export { ensureTools, type EnsureOptions } from './ensure';
 export { ToolsError } from './errors';

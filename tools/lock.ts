@@ -1,64 +1,76 @@
-import { randomUUID } from 'node:crypto';
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { once } from 'node:events';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isAlive, processStart } from './alive';
+import { MessageChannel, Worker } from 'node:worker_threads';
 
-/** Average poll interval while another process holds the lock. */
-const RETRY_MS = 200;
-/** Start time in a claim on systems without /proc. */
-const UNKNOWN = 'unknown';
+/*
+ * proper-lockfile runs in a thread of its own, for two reasons:
+ * - It refreshes its lock with a timer. While the event loop is blocked, the lock would look abandoned.
+ * - Loading it installs signal handlers. They would end a script that handles Ctrl-C with `process.once`.
+ */
+const THREAD = `
+const { parentPort, workerData: library } = require('node:worker_threads');
+const { lock } = require(library);
+parentPort.on('message', async ({ file, stale, port }) => {
+  try {
+    const release = await lock(file, { stale, update: 1000, realpath: false, onCompromised: () => {} });
+    port.once('message', () => release().catch(() => {}).then(() => port.close()));
+    port.postMessage(undefined);
+  } catch ({ code, message }) {
+    port.postMessage({ code, message });
+    port.close();
+  }
+});`;
 
-export interface LockOptions {
-  /** Called once for each process that holds the lock meanwhile. */
-  readonly onWait?: (pid: number) => void;
-}
+/** Milliseconds after which the lock of a killed process is taken over. */
+const STALE_AFTER = 5_000;
+const RETRY_AFTER = 75;
+
+let thread: Worker | undefined;
 
 /**
- * Runs `work` while this process holds the lock `directory`.
- *
- * To acquire the lock, a process creates a file with a unique name in the directory. It holds the lock when no other
- * running process has a file there; otherwise it deletes its file and retries. Files of dead processes are deleted.
- * With a single lock file, one process could delete another's new lock when both find the old one stale; unique names
- * avoid that.
+ * Takes the lock of a path, which is the folder `PATH.lock`. A process that was suspended may lose it without notice.
+ * @param onBusy is called before each wait, and can throw to give up. @returns a function that releases the lock.
  */
-export async function withLock<T>(directory: string, options: LockOptions, work: () => Promise<T>): Promise<T> {
-  const claim = await acquire(directory, options);
+export async function acquireLock(file: string, onBusy: () => unknown): Promise<() => Promise<void>> {
+  thread ??= new Worker(THREAD, { eval: true, workerData: require.resolve('proper-lockfile'), execArgv: [], env: {} });
+  thread.unref();
+  // The library's own retries would also wait on a full disk.
+  for (;;) {
+    const { port1: own, port2: port } = new MessageChannel();
+    thread.postMessage({ file, stale: STALE_AFTER, port }, [port]);
+    const [failure] = (await once(own, 'message')) as [{ code?: string; message: string } | undefined];
+    if (!failure)
+      return async () => {
+        // Only a listener for messages keeps the process alive until the port closes.
+        own.on('message', () => undefined).postMessage('release');
+        await once(own, 'close');
+      };
+    if (failure.code !== 'ELOCKED') throw Object.assign(new Error(failure.message), failure);
+    await onBusy();
+    // Two waiters that find an abandoned lock at the same moment could both take it.
+    await sleep(RETRY_AFTER * (0.5 + Math.random()));
+  }
+}
+
+/** Runs `work` under the lock of a path in the cache. @param onWait is called once for each process that holds it meanwhile. */
+export async function withLock<T>(
+  path: string,
+  { onWait }: { onWait?: (pid: number) => void },
+  work: () => Promise<T>,
+): Promise<T> {
+  await mkdir(dirname(path), { recursive: true });
+  const holderFile = `${path}.pid`;
+  let reported = 0;
+  const release = await acquireLock(path, async () => {
+    const holder = Number(await readFile(holderFile, 'utf8').catch(() => ''));
+    if (holder > 0 && holder !== reported) onWait?.((reported = holder));
+  });
   try {
+    await writeFile(holderFile, String(process.pid));
     return await work();
   } finally {
-    rmSync(claim, { force: true });
+    await rm(holderFile, { force: true }).finally(release);
   }
-}
-
-async function acquire(directory: string, { onWait }: LockOptions): Promise<string> {
-  let reported: number | undefined;
-  for (;;) {
-    const claim = createClaim(directory);
-    const holder = otherHolder(directory, claim);
-    if (holder === undefined) return claim;
-    rmSync(claim, { force: true });
-    if (reported !== holder) onWait?.(holder);
-    reported = holder;
-    // A random delay: two processes that retry at the same time would block each other forever.
-    await sleep(RETRY_MS * (0.5 + Math.random()));
-  }
-}
-
-/** @returns the path of its file. */
-function createClaim(directory: string): string {
-  mkdirSync(directory, { recursive: true });
-  const claim = join(directory, `${process.pid}.${processStart(process.pid) ?? UNKNOWN}.${randomUUID()}`);
-  writeFileSync(claim, '', { flag: 'wx' });
-  return claim;
-}
-
-function otherHolder(directory: string, ownClaim: string): number | undefined {
-  for (const name of readdirSync(directory)) {
-    const [pid, started] = name.split('.');
-    if (name === basename(ownClaim) || pid === undefined || started === undefined) continue;
-    if (isAlive(Number(pid), started === UNKNOWN ? undefined : started)) return Number(pid);
-    rmSync(join(directory, name), { force: true });
-  }
-  return undefined;
 }

@@ -1,8 +1,5 @@
-import { createReadStream, createWriteStream, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
-import { pipeline } from 'node:stream/promises';
-import { createGunzip } from 'node:zlib';
-import { extract } from 'tar-stream';
+import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { Downloader } from './download';
 import { lastLines, messageWithCause, ToolsError } from './errors';
 import { withLock } from './lock';
@@ -38,21 +35,22 @@ export function ownGoProgram(cacheDir: string, { version }: GoRelease): string {
 export async function installGo(cacheDir: string, release: GoRelease): Promise<void> {
   const program = ownGoProgram(cacheDir, release);
   const root = dirname(dirname(program));
-  const scratch = `${root}.partial`;
-  mkdirSync(dirname(root), { recursive: true });
-  await withLock(`${root}.lock`, {}, async () => {
+  const partial = `${root}.partial`;
+  // A process that has lost the lock must not finish in the folder of the next one.
+  const scratch = join(partial, String(process.pid));
+  await withLock(partial, {}, async () => {
     if (existsSync(program)) return;
     const reasons: string[] = [];
     for (const source of [downloadGo, goFromConda])
       try {
-        for (const folder of [scratch, root]) rmSync(folder, { recursive: true, force: true });
-        mkdirSync(scratch);
+        for (const folder of [partial, root]) rmSync(folder, { recursive: true, force: true });
+        mkdirSync(scratch, { recursive: true });
         renameSync(await source(release, scratch), root);
         return;
       } catch (error) {
         reasons.push(messageWithCause(error));
       } finally {
-        rmSync(scratch, { recursive: true, force: true });
+        rmSync(partial, { recursive: true, force: true });
       }
     throw new ToolsError(reasons.join('; '));
   });
@@ -60,23 +58,8 @@ export async function installGo(cacheDir: string, release: GoRelease): Promise<v
 
 /** @returns the root folder of that Go. */
 async function downloadGo({ download }: GoRelease, scratch: string): Promise<string> {
-  const archive = join(scratch, 'archive');
-  await new Downloader().fetch(download, archive);
   const root = join(scratch, 'go');
-  const entries = extract();
-  const reading = pipeline(createReadStream(archive), createGunzip(), entries);
-  // Awaited below. Until then, an invalid archive must not cause an unhandled rejection.
-  reading.catch(() => undefined);
-  for await (const entry of entries) {
-    const { name, type, mode } = entry.header;
-    const file = join(scratch, name);
-    if (type === 'file' && !relative(root, file).startsWith('..')) {
-      mkdirSync(dirname(file), { recursive: true });
-      await pipeline(entry, createWriteStream(file, { mode }));
-    } else entry.resume();
-  }
-  await reading;
-  if (!existsSync(join(root, 'bin', 'go'))) throw new ToolsError(`${download.url} does not contain go/bin/go`);
+  await new Downloader().fetch({ ...download, archiveMember: 'go/' }, root);
   return root;
 }
 

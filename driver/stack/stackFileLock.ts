@@ -5,12 +5,10 @@ import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { WriteFailed, writeFailure } from '@prox-ops/operations/runtime/files/fileProblems';
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { CommandError, ExitCode, orFail } from '../run/exit';
-import { lockInThread } from './lockThread';
+import { acquireLock } from '../../tools/lock';
 
-/** Milliseconds after which the lock of a killed process is taken over. */
-const STALE_AFTER = 5_000;
-/** A writer waits for another process for about a minute. */
-const RETRIES = { retries: 800, factor: 1, minTimeout: 50, randomize: true };
+/** Milliseconds for which a writer waits for another process. */
+const LONGEST_WAIT = 60_000;
 
 /** The files whose locks the caller holds, with the text that they had when it last wrote or locked them. */
 const held = new AsyncLocalStorage<ReadonlyMap<string, { text: string | undefined }>>();
@@ -74,20 +72,16 @@ export function isInCallback(): boolean {
 }
 
 function lock(file: string, path: string): Promise<() => Promise<void>> {
-  const options = { realpath: false, stale: STALE_AFTER };
-  const isLocked = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ELOCKED';
-  // The library would also retry on a full disk.
-  return lockInThread(file, options)
-    .catch((error: Error) =>
-      isLocked(error) ? lockInThread(file, { ...options, retries: RETRIES }) : Promise.reject(error),
-    )
-    .catch((error: unknown) => {
-      if (!isLocked(error)) throw new CommandError(writeFailure(path, error).message);
-      throw new EditConflict(
-        `The edit was not saved, because another process is still editing ${path} after a minute. Try again when it has ended.`,
-        ExitCode.held,
-      );
-    });
+  const giveUpAt = performance.now() + LONGEST_WAIT;
+  return acquireLock(file, () => {
+    if (performance.now() < giveUpAt) return;
+    throw new EditConflict(
+      `The edit was not saved, because another process is still editing ${path} after a minute. Try again when it has ended.`,
+      ExitCode.held,
+    );
+  }).catch((error: unknown) => {
+    throw error instanceof EditConflict ? error : new CommandError(writeFailure(path, error).message);
+  });
 }
 
 /** All links to a file share its lock. The file need not exist yet. */

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT, LabError } from '../daemon/errors.js';
 import { endLeftovers, type Leftover } from '../daemon/leftovers.js';
-import { isAlive } from '../../tools/index.js';
+import { isAlive } from '../daemon/alive.js';
 import { commandFor, labState, type LabRecord, release } from '../daemon/record.js';
 import type { Output, Target } from './context.js';
 

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { LabDirectory } from './directory.js';
 import { LabError } from './errors.js';
 import { sweepLeftovers } from '../real/sandbox.js';
-import { isAlive, processStart } from '../../tools/index.js';
+import { isAlive, processStart } from './alive.js';
 
 /** A process that a killed lab left running. */
 export interface Leftover {

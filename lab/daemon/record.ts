@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { LabDirectory } from './directory.js';
 import { EXIT, LabError } from './errors.js';
-import { isAlive, processStart } from '../../tools/index.js';
+import { isAlive, processStart } from './alive.js';
 
 /** `lab.json`: which process runs the lab. */
 export interface LabRecord {

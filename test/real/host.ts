@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { clientOf } from '../../lab/cli/context';
-import { processStart } from '../../tools/index';
+import { processStart } from '../../lab/daemon/alive';
 import type { RealLab } from './harness';
 
 /** What Talos sets at its start. */

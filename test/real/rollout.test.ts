@@ -5,7 +5,7 @@ import { RELEASES } from '../../lab/real/site';
 import { keptServing } from '../../lab/real/tally';
 import type { Node } from '../../operations/src/clients/kubernetesObjects';
 import { manualMetadataOf } from '../../operations/src/node/manualMetadata';
-import { isAlive } from '../../tools/index';
+import { isAlive } from '../../lab/daemon/alive';
 import { eventually, inPhotos, MINUTE, RealLab, startPhotos } from './harness';
 import { hostState, processesOf } from './host';
 

@@ -1,6 +1,6 @@
-import { homedir } from 'node:os';
-import { delimiter, dirname, join } from 'node:path';
+import { delimiter, dirname } from 'node:path';
 import {
+  defaultCacheDirectory,
   findPlugin,
   pluginInstallArguments,
   KUBERNETES_PROVIDER,
@@ -11,9 +11,9 @@ import {
 import { PulumiCommand } from '@pulumi/pulumi/automation/cmd';
 import { version as sdkVersion } from '@pulumi/pulumi/version';
 import { SemVer } from 'semver';
-import { pinnedTool } from '../../../tools/pins';
+import { catalog } from '../../../tools/catalog';
+import { ensureDownload } from '../../../tools/ensure';
 import { warn } from '../../../tools/print';
-import { installPulumi } from '../../../tools/pulumiRelease';
 import { CommandError, messageOf, orFail } from '../../run/exit';
 import { runPulumi } from './pulumiCli';
 import { provideTalosctl } from '../access/talosctl';
@@ -26,22 +26,21 @@ export async function enginePrograms(): Promise<PulumiCommand> {
   throw new CommandError(failed.map(({ reason }) => messageOf(reason)).join('\n\n'));
 }
 
-/**
- * The Pulumi CLI: from PATH unless it is older than the SDK, else the pinned one from ~/.pulumi/versions, where
- * Pulumi's installer puts it. @throws CommandError with what to install manually.
- */
+/** The Pulumi CLI: from PATH unless it is older than the SDK, else the pinned one. @throws CommandError with what to install. */
 export async function pulumiCli(report = warn): Promise<PulumiCommand> {
   const onPath = await PulumiCommand.get({ version: new SemVer(sdkVersion) }).catch(() => undefined);
   if (onPath) return onPath;
-  const version = new SemVer(pinnedTool('pulumi'));
-  // The folder of Pulumi's npm package, too.
-  const root = join(process.env.PULUMI_HOME ?? join(homedir(), '.pulumi'), 'versions', version.version);
-  const installed = (): Promise<PulumiCommand> => PulumiCommand.get({ version, root });
-  const works = (): Promise<boolean> => installed().then(Boolean, () => false);
-  const cli = await installed().catch(() => {
-    report(`Installing the Pulumi CLI ${version.version} to ${root} …`);
-    return installPulumi(root, works).then(installed).catch(notInstalled);
-  });
+  const { pulumi } = catalog();
+  // The lab's Pulumi is only the engine, and a build with Go too. A program also needs the language host from the archive.
+  const download = pulumi.download && { ...pulumi.download, archiveMember: 'pulumi/' };
+  let isReported = false;
+  const cli = await ensureDownload({ ...pulumi, download }, ({ kind }) => {
+    if (kind !== 'phase' || isReported) return;
+    isReported = true;
+    report(`Installing the Pulumi CLI ${pulumi.version} to ${defaultCacheDirectory()} …`);
+  })
+    .then((program) => PulumiCommand.get({ version: new SemVer(pulumi.version), root: dirname(dirname(program)) }))
+    .catch(notInstalled);
   // For its language host, and for the calls of `runPulumi`.
   process.env.PATH = [dirname(cli.command), process.env.PATH].join(delimiter);
   return cli;

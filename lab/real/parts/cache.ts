@@ -22,7 +22,7 @@ export async function ensurePart(part: Part, report: Report): Promise<string> {
   const slot = join(defaultCacheDirectory(), 'machines', `${part.name}-${hash}`);
   const finished = join(slot, 'files');
   const onWait = (pid: number): void => report(`${part.name}: waiting for process ${pid}, which prepares it`);
-  await withLock(join(slot, 'lock'), { onWait }, async () => {
+  await withLock(slot, { onWait }, async () => {
     if (existsSync(finished)) return;
     const startedAt = Date.now();
     report(`${part.name}: preparing it, only this once …`);

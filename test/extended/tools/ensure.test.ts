@@ -87,7 +87,7 @@ describe('ensureTools', () => {
       writeFileSync(join(dirname(path), 'partial-1'), 'half a program');
       assert.equal(await install(spec), path);
       assert.equal(versionOf(path), 'fake v1.2.3\n');
-      assert.deepEqual(readdirSync(dirname(path)).sort(), ['a', 'complete.json', 'lock']);
+      assert.deepEqual(readdirSync(dirname(path)).sort(), ['a', 'complete.json']);
     });
 
     it('is rebuilt when the program is truncated, or the stamp is invalid', async () => {
@@ -137,7 +137,7 @@ describe('ensureTools', () => {
       rmSync(path);
       let child: Promise<string[]> | undefined;
       const waiting = await withLock(
-        join(dirname(path), 'lock'),
+        dirname(path),
         {},
         () =>
           new Promise<ToolEvent>(

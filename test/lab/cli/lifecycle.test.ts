@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { baseOf } from '../../../lab/cli/stack-file.js';
 import { defaultDirectory, LabDirectory } from '../../../lab/daemon/directory.js';
 import { EXIT } from '../../../lab/daemon/errors.js';
-import { isAlive } from '../../../tools/alive.js';
+import { isAlive } from '../../../lab/daemon/alive.js';
 import { labState } from '../../../lab/daemon/record.js';
 import type { LabStatus } from '../../../lab/daemon/status.js';
 import { labStackFile } from '../../../lab/inventory/project.js';

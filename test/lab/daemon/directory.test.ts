@@ -11,7 +11,7 @@ import { EXIT } from '../../../lab/daemon/errors.js';
 import { exportLines, labEnvironment, resolveEnvironment } from '../../../lab/daemon/environment.js';
 import { endLeftovers } from '../../../lab/daemon/leftovers.js';
 import { checkPorts } from '../../../lab/daemon/ports.js';
-import { isAlive, processStart } from '../../../tools/alive.js';
+import { isAlive, processStart } from '../../../lab/daemon/alive.js';
 import { claim, labState, release } from '../../../lab/daemon/record.js';
 import { productionInventory } from '../../../lab/inventory/production.js';
 import { freeNetwork } from '../../../lab/cli/free-network.js';

@@ -48,7 +48,8 @@ describe('programs that the driver needs', () => {
   describe('the Pulumi CLI', () => {
     const version = pinnedTool('pulumi').slice(1);
 
-    const root = () => join(folder.path, 'pulumi', 'versions', version);
+    const slots = () => join(folder.path, 'cache', 'tools', 'pulumi');
+    const root = () => join(slots(), readdirSync(slots())[0] ?? '');
     let server: Server;
     let [cuts, archives, isDamaged] = [0, 0, false];
 
@@ -95,7 +96,10 @@ describe('programs that the driver needs', () => {
     });
 
     it('is downloaded once if two commands need it, and replaces what a killed one has left', async () => {
-      for (const left of ['bin', 'bin.partial']) script(join(root(), left), 'left', '');
+      isDamaged = true;
+      await assert.rejects(pulumiCli(report));
+      [isDamaged, archives] = [false, 0];
+      for (const left of ['bin', 'partial-1']) script(join(root(), left), 'left', '');
       await Promise.all([pulumiCli(report), pulumiCli(report)]);
       assert.deepEqual([archives, readdirSync(join(root(), 'bin')).sort()], [1, ['pulumi', 'pulumi-language-nodejs']]);
     });
@@ -109,11 +113,17 @@ describe('programs that the driver needs', () => {
     it('is not installed with a wrong checksum, and can be installed by hand', async () => {
       isDamaged = true;
       await assert.rejects(pulumiCli(report), { name: 'CommandError', message: /damaged.*\n.*download .* on PATH\.$/ });
-      assert.deepEqual(readdirSync(root()), ['lock']);
+      assert.deepEqual(readdirSync(root()), []);
+    });
+
+    it('is not downloaded with PROX_OPS_TOOLS_DOWNLOAD=0', async () => {
+      process.env.PROX_OPS_TOOLS_DOWNLOAD = '0';
+      await assert.rejects(pulumiCli(report), /PROX_OPS_TOOLS_DOWNLOAD is 0.*\n.*download .* on PATH\.$/);
+      assert.deepEqual([archives, reports], [0, []]);
     });
 
     it('is reported together with talosctl when both are missing, also by commands that read the state', async () => {
-      [process.env.PROX_OPS_TOOLS_DOWNLOAD, isDamaged] = ['0', true];
+      process.env.PROX_OPS_TOOLS_DOWNLOAD = '0';
       await assert.rejects(enginePrograms(), (error: Error) => {
         assert.match(error.message, /^.*Pulumi CLI: .+\n.+\n\ntalosctl v/);
         assert.equal(unreadableState('home', error, ExitCode.error), error);

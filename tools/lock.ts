@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { MessageChannel, Worker } from 'node:worker_threads';
 
 /*
- * proper-lockfile runs in a thread of its own, for two reasons:
+ * proper-lockfile runs in a separate thread, for two reasons:
  * - It refreshes its lock with a timer. While the event loop is blocked, the lock would look abandoned.
  * - Loading it installs signal handlers. They would end a script that handles Ctrl-C with `process.once`.
  */

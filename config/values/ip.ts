@@ -1,4 +1,5 @@
 import { isIPv6 } from 'node:net';
+import { IPv6 } from 'ipaddr.js';
 
 /** An IPv4 or IPv6 network, with its addresses as numbers. */
 export interface IpNetwork {
@@ -27,9 +28,9 @@ export function hostOf(url: string): string {
 }
 
 export function addressNumber(address: string): bigint {
-  const parts = familyOf(address) === 4 ? address.split('.') : groupsOf(address);
-  const [bits, prefix] = familyOf(address) === 4 ? [8n, ''] : [16n, '0x'];
-  return parts.reduce((number, part) => (number << bits) | BigInt(`${prefix}${part}`), 0n);
+  // ipaddr.js would read 010 as octal and 10.1 as 10.0.0.1. Without the short form, it reads ::10.0.0.1 as ::ffff:10.0.0.1.
+  const bytes = familyOf(address) === 4 ? address.split('.') : IPv6.parse(shortForm(address)).toByteArray();
+  return bytes.map(BigInt).reduce((number, byte) => (number << 8n) | byte);
 }
 
 /** Writes IPv6 addresses in their short form, as Talos and Kubernetes do. */
@@ -74,12 +75,4 @@ export function withIpv4(cidr: string, ipv4: string): string {
   const { first, bits } = parseNetwork(cidr);
   const groups = ipv4.split('.').reduce((number, byte) => (number << 16n) | BigInt(`0x${byte}`), 0n);
   return `${addressText(first | groups, 6)}/${bits}`;
-}
-
-function groupsOf(ipv6: string): string[] {
-  // A URL also writes an address like ::ffff:10.0.0.1 in groups.
-  const [left = [], right = []] = shortForm(ipv6)
-    .split('::')
-    .map((part) => part.split(':').filter((group) => group !== ''));
-  return [...left, ...Array.from({ length: 8 - left.length - right.length }, () => '0'), ...right];
 }

@@ -1,5 +1,6 @@
 import { Resolver } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import ipaddr from 'ipaddr.js';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import type { KubeObject, EndpointSlice } from '@prox-ops/operations/clients/kubernetesObjects';
 import { askSource, type Evidence } from './evidence';
@@ -17,7 +18,7 @@ export interface DnsSources {
 }
 
 /** A public server has no records of nodes, and should not learn their names. */
-const PRIVATE = /^(10\.|127\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.|f[cd]\w\w:)/;
+const PRIVATE = ['private', 'loopback', 'carrierGradeNat', 'uniqueLocal'];
 /** These correct their slices automatically. */
 const CONTROLLERS = ['endpointslice-controller.k8s.io', 'controller-manager'];
 
@@ -48,7 +49,7 @@ export async function staleRecords(
     const client = await kubernetes();
     survey.leftovers.push(...(await ofExternalDns(gone, client)), ...(await ofServices(gone, client)));
   });
-  for (const server of nameservers.filter((address) => PRIVATE.test(address))) {
+  for (const server of nameservers.filter((address) => PRIVATE.includes(ipaddr.parse(address).range()))) {
     const where = `DNS server ${server}`;
     await askSource(survey, where, async () => {
       for (const machine of gone)

@@ -1,4 +1,3 @@
-import { isUtf8 } from 'node:buffer';
 import { readFileSync, type Stats, statSync } from 'node:fs';
 import { mismatchText, orUndefined } from '@prox-ops/operations/runtime/errors';
 
@@ -32,17 +31,25 @@ export function readSavedBytes(path: string, what: string): Buffer {
   return readBytes(path, what, LARGEST_SAVED, true);
 }
 
-/** Without a byte order mark, and with LF. Windows saves UTF-16 with such a mark. @throws Unreadable */
+/** The encoding that a byte order mark names. Windows PowerShell saves the output of a command with the first. */
+const MARKS: Record<string, string> = { fffe: 'utf-16le', feff: 'utf-16be' };
+
+/** Without a byte order mark, and with LF. @throws Unreadable */
 export function savedTextOf(bytes: Buffer, what: string): string {
-  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
-  const text =
-    encoding === undefined ? undefined : orUndefined(() => new TextDecoder(encoding, { fatal: true }).decode(bytes));
-  return (text ?? utf8Text(bytes, what)).replace(/^\ufeff/, '').replaceAll(/\r\n?/g, '\n');
+  const text = decoded(bytes, MARKS[bytes.toString('hex', 0, 2)] ?? 'utf-8', what);
+  return text.replace(/^\ufeff/, '').replaceAll(/\r\n?/g, '\n');
 }
 
 /** @throws Unreadable unless the text gives the same bytes again. */
 export function utf8Text(bytes: Buffer, what: string): string {
-  if (isUtf8(bytes) && !bytes.subarray(0, 2).includes(0)) return bytes.toString();
+  return decoded(bytes, 'utf-8', what);
+}
+
+function decoded(bytes: Buffer, encoding: string, what: string): string {
+  const decoder = new TextDecoder(encoding, { fatal: true, ignoreBOM: encoding === 'utf-8' });
+  const text = orUndefined(() => decoder.decode(bytes));
+  // UTF-16 without a mark is valid UTF-8, in which every second character is NUL.
+  if (text !== undefined && !text.slice(0, 2).includes('\0')) return text;
   throw new Unreadable(`${what} in UTF-8`, `${bytes.includes(0) ? 'UTF-16' : 'another encoding'}. Save it as UTF-8`);
 }
 

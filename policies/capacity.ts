@@ -1,3 +1,4 @@
+import { sumBy } from 'es-toolkit/math/sumBy';
 import type { StackValidationArgs } from '@pulumi/policy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { CORES_PER_THREAD, hostReserve } from '../config/values/capacity';
@@ -75,10 +76,7 @@ export const hostLoss = stackPolicy(
     const all = loads(stack, unknowns, memoryOf);
     for (const { host, used } of all) {
       const others = all.filter((load) => load.host !== host);
-      const free = others.reduce(
-        (sum, load) => sum + Math.max(0, load.host.memory - reserveOf(stack, load.host) - load.used),
-        0,
-      );
+      const free = sumBy(others, (load) => Math.max(0, load.host.memory - reserveOf(stack, load.host) - load.used));
       if (used <= free) continue;
       report(
         `${host.name}: If this host fails, some of its VMs stay down, because they need ${used} MiB and the ` +

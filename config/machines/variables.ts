@@ -1,3 +1,4 @@
+import { escapeRegExp } from 'es-toolkit/string/escapeRegExp';
 import type { NodePlan } from '../plan';
 import type { Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
@@ -19,7 +20,7 @@ export type Variable = (typeof VARIABLES)[number];
 export type VariableValues = Partial<Record<Variable, string | undefined>>;
 
 /** A variable, with a further `$` if it is meant as text. */
-const WRITTEN = new RegExp(`(\\$?)(${VARIABLES.map((name) => name.replace(/[$.{}]/g, '\\$&')).join('|')})`, 'g');
+const WRITTEN = new RegExp(`(\\$?)(${VARIABLES.map(escapeRegExp).join('|')})`, 'g');
 
 export function variablesOf(
   { vip, gateway }: Partial<Pick<StackConfig['cluster'], 'vip' | 'gateway'>>,

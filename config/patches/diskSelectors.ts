@@ -1,3 +1,4 @@
+import { escapeRegExp } from 'es-toolkit/string/escapeRegExp';
 import type * as cel from '@marcbachmann/cel-js';
 import type * as celValues from '@marcbachmann/cel-js/evaluator';
 import { keyOf, serialOf, usualOptions } from '@prox-ops/operations/clients/diskSlots';
@@ -129,7 +130,7 @@ function environment(): cel.Environment {
 /* eslint-enable @typescript-eslint/no-require-imports */
 
 function matchesGlob(pattern: string, text: string): boolean {
-  return new RegExp(`^${pattern.replaceAll(/[^\w*]/g, '\\$&').replaceAll('*', '.*')}$`).test(text);
+  return new RegExp(`^${pattern.split('*').map(escapeRegExp).join('.*')}$`).test(text);
 }
 
 /** Undefined if the result depends on what the report lacks. Talos itself refuses a selector that is no expression. */

@@ -4,9 +4,10 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
+import { MIB } from '@prox-ops/operations/runtime/sizes';
 
 /** In bytes. Every reader refuses a larger file. */
-const LARGEST = 32 * 1024 * 1024;
+const LARGEST = 32 * MIB;
 
 /**
  * Where to read a file of the project. A run copies each file when the driver or the program first reads it, and both read

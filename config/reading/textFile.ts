@@ -1,7 +1,6 @@
 import { readFileSync, type Stats, statSync } from 'node:fs';
 import { mismatchText, orUndefined } from '@prox-ops/operations/runtime/errors';
-
-const MIB = 1024 * 1024;
+import { MIB } from '@prox-ops/operations/runtime/sizes';
 
 /** What is wrong with a file or a text. It becomes a problem where its place in the stack file is known. */
 export class Unreadable extends Error {

@@ -1,5 +1,6 @@
 import { parseBytes } from '@prox-ops/operations/runtime/values';
 import { named } from '@prox-ops/operations/runtime/words';
+import { GIB } from '@prox-ops/operations/runtime/sizes';
 import { hasSecureBoot } from '../nodes/images';
 import { receivedPatches, type Patch } from '../patches/receivers';
 import { plannedDataDisks } from '../nodes/placement';
@@ -16,7 +17,6 @@ type Trap = [expected: string, found: string, sentence: string] | undefined;
 /** Volumes of the system that Talos finds by their label on any disk. */
 const SYSTEM_VOLUMES = new Set(['EPHEMERAL', 'ETCD', 'KUBELET', 'CRI']);
 const OWN_VOLUME = /^(User|Raw|Swap)VolumeConfig$/;
-const GIB = 2 ** 30;
 
 /** Every machine must be able to create and open its volumes. A replaced node gets its old data disk, but no old keys. */
 export const DATA_DISK_RULES: StackFileRule[] = [

@@ -1,3 +1,4 @@
+import { sumBy } from 'es-toolkit/math/sumBy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { hardwareOf, usesTrunkBridge, type PlacementKey } from '../nodes/placement';
 import { Problem } from '../problem';
@@ -172,7 +173,7 @@ function* memoryOf(config: Part, host: HostConfig, index: number): Generator<Pro
         `${host.name} has only ${host.memory} MiB. Set a lower nodes.${name}.hardware.memory.`,
     );
   const names = sizes.map(({ name }) => name);
-  const sum = sizes.reduce((total, { memory }) => total + memory, 0);
+  const sum = sumBy(sizes, ({ memory }) => memory);
   if (tooLarge.length === 0 && sum > host.memory)
     yield new Problem(
       ['proxmox', 'hosts', index, 'memory'],

@@ -1,3 +1,4 @@
+import { sumBy } from 'es-toolkit/math/sumBy';
 import { DATA_DISK_KEY, keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { cpuTypeProblem } from '@prox-ops/operations/vmOptions/cpuTypes';
 import { plannedDataDisks, hardwareOf, placeOf } from '../nodes/placement';
@@ -107,7 +108,7 @@ function* memory(vm: VmArguments, { memory: total, cores, sockets }: Hardware): 
   if (numas.length === 0) return;
   if (vm.cpu?.numa !== true)
     yield ['numas', 'cpu.numa: true with them', 'false', 'numas works only with NUMA turned on. Set cpu.numa to true.'];
-  const sum = numas.reduce((all, one) => all + one.memory, 0);
+  const sum = sumBy(numas, (one) => one.memory);
   if (sum !== total)
     yield [
       'numas',

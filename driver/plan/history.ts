@@ -1,5 +1,8 @@
 import type { ReplicasToMove } from '@prox-ops/operations/storage/backend';
 import { z } from 'zod';
+import { sum } from 'es-toolkit/math/sum';
+import { sumBy } from 'es-toolkit/math/sumBy';
+import { median } from 'es-toolkit/math/median';
 import { counted } from '@prox-ops/operations/runtime/words';
 import type { Project } from '../engine/project/project';
 import { StackNote } from '../engine/state/stackNote';
@@ -134,7 +137,7 @@ function measured(events: LoggedEvent[], stack: string): MeasuredReplacement[] {
 /** Undefined for a member of a batch, whose time includes the phases of the others. */
 function timeOutsidePhases({ name, ms, phases }: NodeReport, events: LoggedEvent[]): number | undefined {
   if (events.some((event) => event.type === 'batch.started' && event.nodes.includes(name))) return undefined;
-  const inPhases = Object.values(phases).reduce((sum, took) => sum + took, 0);
+  const inPhases = sum(Object.values(phases));
   return Math.max(0, ms - inPhases) + timeBeforeStart(name, events);
 }
 
@@ -168,10 +171,9 @@ export function expectedDuration(
   const rate = syncRate(history);
   const byBytes = replicas !== undefined && rate !== undefined;
   const phases = ALL_PHASES.filter((phase) => !(byBytes && phase === 'evacuate'));
-  const measuredMs = phases.reduce(
-    (sum, phase) => sum + median(earlier.flatMap(({ phases: took }) => took[phase] ?? [])),
-    median(earlier.flatMap(({ outsidePhases }) => outsidePhases ?? [])),
-  );
+  // The median of no values is NaN.
+  const inPhases = sumBy(phases, (phase) => median(earlier.flatMap(({ phases: took }) => took[phase] ?? [])) || 0);
+  const measuredMs = inPhases + (median(earlier.flatMap(({ outsidePhases }) => outsidePhases ?? [])) || 0);
   const fixed = Math.max(0, measuredMs - median(earlier.map((one) => one.watch ?? 0)) * 1000) + watch * 1000;
   const runs = new Set(earlier.map(({ run }) => run)).size;
   const basis = [
@@ -188,12 +190,5 @@ function syncRate(history: MeasuredReplacement[]): number | undefined {
     bytes > 0 && (phases.evacuate ?? 0) > 0 ? [{ bytes, ms: phases.evacuate ?? 0 }] : [],
   );
   if (moved.length === 0) return undefined;
-  return moved.reduce((sum, { bytes }) => sum + bytes, 0) / (moved.reduce((sum, { ms }) => sum + ms, 0) / 1000);
-}
-
-function median(values: number[]): number {
-  const sorted = [...values].sort((a, b) => a - b);
-  const middle = Math.floor(sorted.length / 2);
-  if (sorted.length % 2 === 1) return sorted[middle] ?? 0;
-  return ((sorted[middle - 1] ?? 0) + (sorted[middle] ?? 0)) / 2;
+  return sumBy(moved, ({ bytes }) => bytes) / (sumBy(moved, ({ ms }) => ms) / 1000);
 }

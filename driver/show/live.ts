@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { createLogUpdate } from 'log-update';
+import { sum } from 'es-toolkit/math/sum';
 import { currentActivity } from '../run/activity';
 import type { RunLog } from '../run/runLog';
 import { showActivityInPicture } from './activity';
@@ -100,7 +101,7 @@ class Redrawing {
   /** A narrower terminal wraps the lines of the picture: erase the additional ones as well. */
   resized(): void {
     const additional = this.widths.map((width) => Math.max(0, Math.ceil(width / this.out.columns) - 1));
-    const more = additional.reduce((sum, lines) => sum + lines, 0);
+    const more = sum(additional);
     this.out.write(ERASE_AND_UP.repeat(Math.min(more, this.out.rows)));
   }
 

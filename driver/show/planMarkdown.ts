@@ -1,3 +1,4 @@
+import { sum } from 'es-toolkit/math/sum';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { heldLines } from '../plan/heldNodes';
@@ -55,7 +56,7 @@ function headline(plan: RollPlan, report: PreflightReport): string {
   if (planned.length + prepare.length + remaining.length + components.length + blockers.length === 0)
     return `${manualChanges.length + held.length > 0 ? '⚠️' : '✅'} ${nothingText(plan)}`;
   const times = namesOf(planned).map((name) => expected[name]?.ms);
-  const total = times.every((ms) => ms !== undefined) ? times.reduce((sum, ms) => sum + ms, 0) : undefined;
+  const total = times.every((ms) => ms !== undefined) ? sum(times) : undefined;
   const methods = namesByVerb(planned).map(([verb, names]) => `${verb} ${counted(names.length, 'node')}`);
   const what = methods.length > 0 ? named(methods, Infinity) : 'no node changes';
   const long = total === undefined || planned.length === 0 ? '' : `, about ${duration(total)}`;

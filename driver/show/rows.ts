@@ -1,3 +1,5 @@
+import { sumBy } from 'es-toolkit/math/sumBy';
+import { mean } from 'es-toolkit/math/mean';
 import { isSuccess, type RunOutcome, type RunNode } from '../run/events';
 import type { Phase } from '../run/phases';
 
@@ -30,7 +32,7 @@ export function isAwaited({ startedAt, role, detail }: LiveViewRow): boolean {
  * The others are only counted.
  */
 export function foldRows(rows: LiveViewRow[], height: number): { before: number; shown: LiveViewRow[]; after: number } {
-  if (rows.reduce((sum, row) => sum + linesOf(row), 0) <= height) return { before: 0, shown: rows, after: 0 };
+  if (sumBy(rows, (row) => linesOf(row)) <= height) return { before: 0, shown: rows, after: 0 };
   // Two lines show how many rows are hidden.
   let room = height - 2;
   const kept = new Set<LiveViewRow>();
@@ -62,7 +64,7 @@ export function expectedMs(row: LiveViewRow, rows: LiveViewRow[]): number | unde
   const finished = rows.filter((other) => isSuccess(other.outcome) && other.outcome !== 'finished');
   const sameRole = finished.filter((other) => other.role === row.role);
   const measured = (sameRole.length > 0 ? sameRole : finished).map((other) => other.ms ?? 0);
-  return measured.length === 0 ? undefined : measured.reduce((sum, ms) => sum + ms, 0) / measured.length;
+  return measured.length === 0 ? undefined : mean(measured);
 }
 
 /** Milliseconds until the last node is done; undefined if unknown, or if the last node takes longer than expected. */

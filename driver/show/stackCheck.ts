@@ -1,3 +1,4 @@
+import { sumBy } from 'es-toolkit/math/sumBy';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { planCluster, type ClusterPlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
@@ -16,8 +17,7 @@ export interface HostLoad {
 export function hostLoads(config: StackConfig, plan: ClusterPlan): HostLoad[] {
   return config.proxmox.hosts.map((host) => {
     const nodes = plan.nodes.filter((node) => node.host === host.name);
-    const sum = (valueOf: (node: (typeof nodes)[number]) => number) =>
-      nodes.reduce((total, node) => total + valueOf(node), 0);
+    const sum = (valueOf: (node: (typeof nodes)[number]) => number) => sumBy(nodes, valueOf);
     return {
       host: host.name,
       nodes: nodes.map(({ name }) => name),

@@ -1,3 +1,4 @@
+import { uniqBy } from 'es-toolkit/array/uniqBy';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { tracedLayers } from '../../config/machines/machinePatches';
 import type { OlderLayer } from '../../config/machines/olderLayers';
@@ -91,8 +92,7 @@ function checkedLayers(config: StackConfig, node: NodePlan): ReturnType<typeof t
 }
 
 function oneOfEachKind(nodes: NodePlan[]): NodePlan[] {
-  const kinds = nodes.map(({ role, variant, release, patches }) => JSON.stringify([role, variant, release, patches]));
-  return nodes.filter((_, index) => kinds.indexOf(kinds[index] ?? '') === index);
+  return uniqBy(nodes, ({ role, variant, release, patches }) => JSON.stringify([role, variant, release, patches]));
 }
 
 /** talosctl lists several errors with asterisks, below a heading. */

@@ -2,6 +2,7 @@ import { statSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { uniqBy } from 'es-toolkit/array/uniqBy';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
 import { ExitCode, messageOf } from '../../run/exit';
@@ -47,7 +48,7 @@ export async function probeLocks(place: CliPlace, name: string): Promise<StackLo
     }),
   );
   if (locks.length === 0) throw unreadableState(name, error, ExitCode.blocked);
-  return [...new Map(locks.map((lock) => [lock.id, lock])).values()];
+  return uniqBy(locks, ({ id }) => id);
 }
 
 async function askForLock(place: CliPlace, name: string): Promise<void> {

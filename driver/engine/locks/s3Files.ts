@@ -2,6 +2,7 @@ import type { CompletedPart, S3Client } from '@aws-sdk/client-s3';
 import { createHash } from 'node:crypto';
 import { text } from 'node:stream/consumers';
 import { onError } from '@prox-ops/operations/runtime/errors';
+import { MIB } from '@prox-ops/operations/runtime/sizes';
 import { CommandError } from '../../run/exit';
 import type { StateLocation } from './location';
 
@@ -10,7 +11,7 @@ const CONNECT_TIMEOUT = 10_000;
 /** Milliseconds without a byte in either direction. A large archive on a slow line may take any time. */
 const IDLE_TIMEOUT = 60_000;
 /** Bytes. S3 takes 10,000 parts of at least 5 MiB. */
-const PART = 8 * 2 ** 20;
+const PART = 8 * MIB;
 
 /** The server has accepted the connection, and then sent nothing. */
 export class UnresponsiveBucket extends CommandError {}

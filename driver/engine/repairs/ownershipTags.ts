@@ -1,3 +1,4 @@
+import { partition } from 'es-toolkit/array/partition';
 import { machines, type ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { isOwnershipTag, ownerByTag, withOwnershipTag } from '@prox-ops/operations/clients/proxmox/ownershipTag';
 import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
@@ -104,8 +105,7 @@ class Tagger {
 
   async tagAll(cluster: string): Promise<void> {
     const vms = ownVms(this.state);
-    const templates = vms.filter((vm) => doomedVm(this.state, vm).kind === 'template');
-    const nodes = vms.filter((vm) => !templates.includes(vm));
+    const [templates, nodes] = partition(vms, (vm) => doomedVm(this.state, vm).kind === 'template');
     await fewAtOnce(nodes, (vm) => this.tagIf(vm, 'proven'));
     const proven = nodes.filter((vm) => this.tagged.has(idOf(vm)));
     await fewAtOnce(proven, (vm) => this.describe(vm));

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { omit } from 'es-toolkit/object/omit';
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { named } from '@prox-ops/operations/runtime/words';
 import { patchLists } from '../../../config/reading/expand';
@@ -93,18 +94,14 @@ function patchFilePath(name: string, text: string): string {
 function splitPatch(patch: Mapping, pathsByPlaceholder: Map<string, string>): unknown[] {
   const entries = mappingsInList(valueAt(patch, MANIFESTS));
   if (!entries.some((entry) => pathsByPlaceholder.has(placeholderOf(entry)))) return [patch];
-  const rest = withoutKey(patch, 'cluster');
-  const cluster = withoutKey(mapping(patch['cluster']), 'inlineManifests');
+  const rest = omit(patch, ['cluster']);
+  const cluster = omit(mapping(patch['cluster']), ['inlineManifests']);
   if (Object.keys(cluster).length > 0) rest['cluster'] = cluster;
   const ofManifests = entries.map((entry) => {
     const path = pathsByPlaceholder.get(placeholderOf(entry));
     return path === undefined ? { cluster: { inlineManifests: [entry] } } : `@${path}`;
   });
   return Object.keys(rest).length > 0 ? [rest, ...ofManifests] : ofManifests;
-}
-
-function withoutKey(value: Mapping, key: string): Mapping {
-  return Object.fromEntries(Object.entries(value).filter(([other]) => other !== key));
 }
 
 function tooLargeText(names: string[]): string {

@@ -1,3 +1,5 @@
+import { maxBy } from 'es-toolkit/array/maxBy';
+import { omitBy } from 'es-toolkit/object/omitBy';
 import type { Mapping } from '../../../config/reading/values';
 import { groupedBy } from '../../run/format';
 
@@ -12,12 +14,10 @@ export function numberedValues<T>(config: Record<string, T>, prefix: string): { 
 /** The most common value; the first one if there are several. */
 export function mostCommon<T>(values: T[]): T | undefined {
   const groups = [...groupedBy(values, (value) => JSON.stringify(value)).values()];
-  return groups.sort((left, right) => right.length - left.length)[0]?.[0];
+  return maxBy(groups, ({ length }) => length)?.[0];
 }
 
 /** Without the keys that have no value, or an empty list or mapping. */
 export function withoutEmptyValues(values: Mapping): Mapping {
-  return Object.fromEntries(
-    Object.entries(values).filter(([, value]) => !['{}', '[]'].includes(JSON.stringify(value ?? {}))),
-  );
+  return omitBy(values, (value) => ['{}', '[]'].includes(JSON.stringify(value ?? {})));
 }

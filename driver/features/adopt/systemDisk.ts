@@ -1,9 +1,8 @@
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { optionFamily, SYSTEM_DISK } from '@prox-ops/operations/vmOptions/optionTable';
+import { GIB } from '@prox-ops/operations/runtime/sizes';
 import type { Findings } from './findings';
 import type { Pair } from './pairing';
-
-const GIB = 2 ** 30;
 
 /**
  * The system disk is the first disk of the boot order, and a replacement deletes it. But a VM also boots if a data disk comes

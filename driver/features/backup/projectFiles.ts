@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, join, relative, resolve } from 'node:path';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { MIB } from '@prox-ops/operations/runtime/sizes';
 import { bootstrapFiles } from '../../../config/addOns/bootstrap';
 import { isSopsFile } from '../../../config/reading/sops';
 import type { StackConfig } from '../../../config/schema';
@@ -18,7 +19,7 @@ import { keptFile } from '../../../config/reading/keptFiles';
 const NEVER = /^(node_modules|\.git|\.prox-ops|prox-ops-id\.json|.*\.tar\.gz\.age(\.partial)?)$/;
 
 /** For a file or folder that the user has not asked for. A text in the program may happen to be the name of the photos' folder. */
-const LARGEST = { bytes: 16 * 1024 * 1024, files: 2000 };
+const LARGEST = { bytes: 16 * MIB, files: 2000 };
 
 export interface ProjectContents {
   files: ProjectFile[];

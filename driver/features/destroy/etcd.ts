@@ -1,3 +1,4 @@
+import { uniqBy } from 'es-toolkit/array/uniqBy';
 import { readSnapshot } from '@prox-ops/operations/etcd/contents';
 import { etcdOn } from '@prox-ops/operations/etcd/firstBootstrap';
 import { keepSnapshot } from '@prox-ops/operations/etcd/snapshot';
@@ -51,9 +52,9 @@ export async function safeguardEtcd(
     ...state.joinedNodes().filter(({ role }) => role === 'controlplane'),
     ...plan.controlPlanes.map(targetOf),
   ];
-  const existing = known
-    .filter(({ vmId }, index) => known.findIndex((one) => one.vmId === vmId) === index)
-    .filter(({ vmId }) => machines.some((one) => one.vmId === vmId && one.found !== 'gone'));
+  const existing = uniqBy(known, ({ vmId }) => vmId).filter(({ vmId }) =>
+    machines.some((one) => one.vmId === vmId && one.found !== 'gone'),
+  );
   const clients = await clientsFor(stack, config, state);
   const { saved, failures } =
     clients && existing.length > 0

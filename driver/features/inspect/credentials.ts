@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
+import { mapValues } from 'es-toolkit/object/mapValues';
 import { mapping, type Mapping } from '@prox-ops/operations/runtime/values';
 import { CommandError } from '../../run/exit';
 import { savedYaml } from '../../stack/savedFile';
@@ -85,10 +86,7 @@ function readYaml(path: string): Mapping {
 }
 
 function withFullPaths(fields: Mapping, file: string): Mapping {
-  return Object.fromEntries(
-    Object.entries(fields).map(([key, value]) => [
-      key,
-      PATHS.includes(key) && typeof value === 'string' && value !== '' ? resolve(dirname(file), value) : value,
-    ]),
+  return mapValues(fields, (value, key) =>
+    PATHS.includes(key) && typeof value === 'string' && value !== '' ? resolve(dirname(file), value) : value,
   );
 }

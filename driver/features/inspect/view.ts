@@ -1,3 +1,4 @@
+import { partition } from 'es-toolkit/array/partition';
 import type { PredictedOutage } from '@prox-ops/operations/preflight/costs';
 import type { NodeStorage } from '@prox-ops/operations/preflight/rules/storage/nodeStorage';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
@@ -164,8 +165,7 @@ function keptLines({ storage }: Outlook): string[] {
 }
 
 function outageLines(outages: PredictedOutage[]): string[] {
-  const long = outages.filter(({ until }) => until === 'the node is back');
-  const brief = outages.filter((outage) => !long.includes(outage));
+  const [long, brief] = partition(outages, ({ until }) => until === 'the node is back');
   const names = (same: PredictedOutage[]): string => same.map(({ workload }) => workload).join(', ');
   return [
     ...[...groupedBy(long, ({ node }) => node)].flatMap(([node, here]) =>

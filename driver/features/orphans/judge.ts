@@ -1,4 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
+import { uniqBy } from 'es-toolkit/array/uniqBy';
+import { sum } from 'es-toolkit/math/sum';
 import { nodeOfSpareVm } from '@prox-ops/operations/dataDisk/earlierDisk';
 import { diskOfHolder } from '@prox-ops/operations/dataDisk/holder';
 import { diskHolderName, keyOf } from '@prox-ops/operations/clients/diskSlots';
@@ -9,6 +11,7 @@ import { byKind, type Leftover, type LeftoverVerdict } from './leftover';
 import type { OwnedByStack } from './own';
 import { ownerByTag, withOwnershipTag } from '@prox-ops/operations/clients/proxmox/ownershipTag';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
+import { capitalized } from '@prox-ops/operations/runtime/words';
 
 /**
  * Volumes and templates on Proxmox without an owner. If one source could not be read, nothing counts as an orphan.
@@ -86,10 +89,6 @@ function destroying(guest: Guest, what: string, { unknown }: Evidence, own: Owne
   );
 }
 
-function capitalized(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
-}
-
 /** Undefined if its node still uses the disk. */
 function whyUnused(
   disk: { node: string; slot: number },
@@ -157,9 +156,7 @@ function judged(guest: Guest, release: string, found: Evidence, own: OwnedByStac
     where: host,
     verdict,
     evidence: verdict === 'unknown' ? found.unknown.join('; ') : proof,
-    size: disks
-      .filter((disk, index) => disks.findIndex(({ volid }) => volid === disk.volid) === index)
-      .reduce((sum, { size }) => sum + size, 0),
+    size: sum(uniqBy(disks, ({ volid }) => volid).map(({ size }) => size)),
     created: guest.created ?? disks.find((disk) => disk.created !== undefined)?.created,
     ...(verdict === 'stale' && doubt !== undefined && { remedy: doubt }),
     ...(verdict === 'orphan' && { target: { kind: 'vm' as const, host, vmId, name } }),

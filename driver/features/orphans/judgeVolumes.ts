@@ -1,5 +1,6 @@
+import { escapeRegExp } from 'es-toolkit/string/escapeRegExp';
+import { uniqBy } from 'es-toolkit/array/uniqBy';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
-import { groupedBy } from '../../run/format';
 import type { Evidence, Image, StorageVolume } from './evidence';
 import type { Kind, Leftover } from './leftover';
 import type { OwnedByStack } from './own';
@@ -51,14 +52,10 @@ function snippetOwner(volid: string, own: OwnedByStack): { why: string; vmId?: n
   const name = volid.slice(volid.lastIndexOf('/') + 1);
   const vmId = Number(/^vm-(\d+)-/.exec(name)?.[1]);
   if (own.planned.has(vmId)) return { why: `created for VM ${vmId} of this stack, which does not exist`, vmId };
-  const names = (wanted: string) => new RegExp(`(^|[-_.])${escaped(wanted)}($|[-_.])`).test(name);
+  const names = (wanted: string) => new RegExp(`(^|[-_.])${escapeRegExp(wanted)}($|[-_.])`).test(name);
   const node = [...own.nodes.keys()].find(names);
   if (node === undefined || !names(own.cluster)) return undefined;
   return { why: `its name contains ${node} and cluster ${own.cluster}` };
-}
-
-function escaped(text: string): string {
-  return text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
 }
 
 /** File names of downloads in components/nodeTemplates.ts. */
@@ -83,8 +80,7 @@ export function judgeBootImages(found: Evidence, own: OwnedByStack): Leftover[] 
 
 /** Removes duplicates: every host lists the files of a shared storage. Files of local storages are different ones. */
 function once<T extends StorageVolume>(volumes: T[]): T[] {
-  const copies = groupedBy(volumes, ({ volid, host, shared }) => (shared ? volid : `${host} ${volid}`));
-  return [...copies.values()].flatMap((same) => same.slice(0, 1));
+  return uniqBy(volumes, ({ volid, host, shared }) => (shared ? volid : `${host} ${volid}`));
 }
 
 /** @param proof that it has no owner. @param foreign why it does not belong to this stack. */

@@ -1,3 +1,4 @@
+import { sumBy } from 'es-toolkit/math/sumBy';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { bytesText } from '../../run/format';
 import type { Leftover, LeftoverSurvey } from './leftover';
@@ -8,7 +9,7 @@ export function surveyText({ leftovers, unknown }: LeftoverSurvey, now: Date): s
   const lines: string[] = [];
   if (leftovers.length > 0) lines.push(tableText(leftovers, now));
   const orphans = leftovers.filter(({ verdict }) => verdict === 'orphan');
-  const size = orphans.reduce((sum, leftover) => sum + (leftover.size ?? 0), 0);
+  const size = sumBy(orphans, (leftover) => leftover.size ?? 0);
   lines.push(orphans.length === 0 ? 'No orphans.' : `${counted(orphans.length, 'orphan')}, ${bytesText(size)}.`);
   for (const { kind, name, remedy } of leftovers)
     if (remedy !== undefined) lines.push(`${kind} ${name} is not deleted. Next: ${remedy}`);

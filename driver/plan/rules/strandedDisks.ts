@@ -9,13 +9,12 @@ import { type NodePlan, planCluster } from '../../../config/plan';
 import { valueAt } from '../../../config/reading/values';
 import { lastVm } from '../../engine/vms/appliedVm';
 import { command, inSequence, onHost, person } from '@prox-ops/operations/runtime/findings/ways';
+import { GIB } from '@prox-ops/operations/runtime/sizes';
 import { furtherStorages } from './leftDisks';
 import type { PlannedNode } from '../rollPlan';
 import type { RolloutContext } from '../rolloutContext';
 
 const { blocker, warning } = findingsAbout('storage');
-
-const GIB = 2 ** 30;
 
 /**
  * A VM owns its data disk after Move Storage, a restore or an adoption. If it is lost with its host, such a disk stays on shared

@@ -1,3 +1,4 @@
+import { uniqBy } from 'es-toolkit/array/uniqBy';
 import { failingLogs, lastError, type LogEnd } from '@prox-ops/operations/checks/nodeLogs';
 import { clusterPorts } from '../../engine/access/ports';
 import { printable } from '../../run/format';
@@ -40,8 +41,7 @@ function quotes(logs: LogEnd[]): string[] {
     const line = lastError(end);
     return line === undefined ? [] : { source: end.source, line };
   });
-  return errors
-    .filter(({ line }, index) => errors.findIndex((other) => other.line === line) === index)
+  return uniqBy(errors, ({ line }) => line)
     .slice(0, MOST_QUOTES)
     .map(({ source, line }) => {
       const quote = line.length > LONGEST_QUOTE ? `${line.slice(0, LONGEST_QUOTE)}...` : line;

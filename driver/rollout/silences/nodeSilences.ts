@@ -1,3 +1,4 @@
+import { escapeRegExp } from 'es-toolkit/string/escapeRegExp';
 import type { StackConfig } from '../../../config/schema';
 import type { LoggedEvent } from '../../run/events';
 import { messageOf } from '../../run/exit';
@@ -120,5 +121,5 @@ export class NodeSilences {
 
 /** Alertmanager anchors the pattern at both ends. */
 function anyOf(texts: string[]): string {
-  return `(${texts.map((text) => text.replaceAll(/[\\^$.|?*+()[\]{}]/g, '\\$&')).join('|')})`;
+  return `(${texts.map(escapeRegExp).join('|')})`;
 }

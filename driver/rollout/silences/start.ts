@@ -1,3 +1,4 @@
+import { mapValues } from 'es-toolkit/object/mapValues';
 import { IDENTITY_VARIABLE } from '@prox-ops/operations/clients/identity';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -22,8 +23,6 @@ export async function startSilences(stack: Stack, session: RunSession): Promise<
   const transport =
     url === undefined ? serviceTransport(connect, { ...settings, service, isInCluster }) : urlTransport(url);
   const login = (await decryptedConfig(stack))['prox-ops:alertmanagerLogin']?.value.trim();
-  const addresses = Object.fromEntries(
-    Object.entries(config.nodes).map(([name, node]) => [name, firstNicAddresses(config, node)]),
-  );
+  const addresses = mapValues(config.nodes, (node) => firstNicAddresses(config, node));
   return new NodeSilences(session, new Alertmanager(transport, login), settings, addresses);
 }

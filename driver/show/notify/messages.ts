@@ -1,3 +1,4 @@
+import { sum } from 'es-toolkit/math/sum';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { type RunFinishedEvent, isSuccess, type RunOutcome, type LoggedEvent, type RunNode } from '../../run/events';
 import { ExitCode } from '../../run/exit';
@@ -84,7 +85,7 @@ function estimateText(nodes: RunNode[]): string | undefined {
   if (known.length === 0) return 'Expected time: unknown, no earlier run to compare with';
   const unknown = nodes.length - known.length;
   const rest = unknown > 0 ? `, and ${counted(unknown, 'node')} without an estimate` : '';
-  return `Expected time: about ${duration(known.reduce((sum, ms) => sum + ms))}${rest}`;
+  return `Expected time: about ${duration(sum(known))}${rest}`;
 }
 
 /** It may be the only message that is read, so it repeats what happened to each node. */

@@ -1,3 +1,4 @@
+import { sumBy } from 'es-toolkit/math/sumBy';
 import { isSuccess, type LoggedEvent } from '../../run/events';
 import { duration, fromTo, printable } from '../../run/format';
 import { changedReleases, shownOutcome } from '../direction';
@@ -124,7 +125,7 @@ function times(report: RunReport, events: readonly LoggedEvent[]): string {
   const used = phaseGroups(report.nodes);
   const head = ['Total', ...used.map(({ title }) => title), 'Pulumi'].map((title) => `<th class="time">${title}</th>`);
   const rows = report.nodes.map((node) => {
-    const inPulumi = spansOf(node, report, events).reduce((sum, one) => sum + (one.phase === 'Pulumi' ? one.ms : 0), 0);
+    const inPulumi = sumBy(spansOf(node, report, events), (one) => (one.phase === 'Pulumi' ? one.ms : 0));
     const cells = [timeText(node.ms), ...used.map(({ phases }) => phaseCell(node, phases)), timeText(inPulumi)];
     return `<th>${escaped(node.name)}</th>${cells.map((time) => `<td class="time">${time}</td>`).join('')}`;
   });

@@ -1,3 +1,4 @@
+import { sumBy } from 'es-toolkit/math/sumBy';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { wrapped } from '../../../tools/print';
 import { ALL_PHASES, shownPhase, type Phase } from '../../run/phases';
@@ -53,7 +54,7 @@ function timeLines(node: NodeReport): string[] {
 export function phaseCell(report: NodeReport, phases: Phase[]): string {
   const ran = ALL_PHASES.filter((phase) => phase in report.phases && phases.includes(shownPhase(phase, report.role)));
   if (ran.length === 0) return '';
-  return duration(ran.reduce((sum, phase) => sum + (report.phases[phase] ?? 0), 0));
+  return duration(sumBy(ran, (phase) => report.phases[phase] ?? 0));
 }
 
 /** Formats a run for the terminal. */

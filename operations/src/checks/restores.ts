@@ -1,3 +1,4 @@
+import { sum } from 'es-toolkit/math/sum';
 import { KubernetesError, KubernetesUnreachable } from '../clients/kubernetes.js';
 import {
   talosAddress,
@@ -16,10 +17,10 @@ import { installedByArgo } from './applications.js';
 import { fluxObjects } from './flux.js';
 import type { Writer } from './retries.js';
 import { awaitHealthy, CHECKS, type HealthReport } from './runner.js';
+import { MIB } from '../runtime/sizes.js';
 
 type Destination = KubeObject<{ paused?: boolean; trigger?: { manual?: string } }, { lastManualSync?: string }>;
 
-const MIB = 2 ** 20;
 /** Milliseconds. Talos reads the size of every file in the volume. */
 const MEASURE_EVERY = 60_000;
 /** The Job that VolSync starts to fill a volume. */
@@ -102,7 +103,7 @@ class Restores {
     }
     return {
       restores: -restores.filter(isDone).length,
-      'restored data': -Math.floor([...this.sizes.values()].reduce((sum, size) => sum + size, 0) / MIB),
+      'restored data': -Math.floor(sum([...this.sizes.values()]) / MIB),
       'Flux objects': -flux.filter(({ ready }) => ready).length,
       applications: -(await installedByArgo(session.kubernetes)),
     };

@@ -8,6 +8,7 @@ import { AWAITS_DISK } from '../deletion/check.js';
 import { isPlaceholder } from '../deletion/identity.js';
 import { requireDeletable } from '../deletion/refusal.js';
 import { onHost } from '../runtime/findings/ways.js';
+import { GIB } from '../runtime/sizes.js';
 
 export { AWAITS_DISK };
 
@@ -28,7 +29,6 @@ export interface VmAwaitingDisk {
 
 /** Far from the ids that people choose, and from those of the holders of data disks. */
 const FIRST_ID = 900_000_000;
-const GIB = 2 ** 30;
 
 export function copyId(vmId: number): number {
   return FIRST_ID + vmId;

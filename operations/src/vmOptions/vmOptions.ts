@@ -1,9 +1,11 @@
+import { mapValues } from 'es-toolkit/object/mapValues';
 import { DEFAULT_AIO } from '../clients/diskSlots.js';
 import { optionParts, sizeInGib, tagsIn } from '../clients/proxmox/options.js';
 import { isCsiVolume } from '../dataDisk/holder.js';
 import type { Mapping } from '../runtime/values.js';
 import { type Argument, isDevice, optionFamily, OPTION_KINDS, SYSTEM_DISK, WHOLE_VALUE } from './optionTable.js';
 import { isOwnershipTag } from '../clients/proxmox/ownershipTag.js';
+import { GIB } from '../runtime/sizes.js';
 
 /*
  * A VM in Proxmox and the provider's arguments are translated into one form, so that they can be compared:
@@ -70,9 +72,7 @@ function parseOption(option: string, text: string): Parts {
 /** With `base64=1`, Proxmox has encoded each part of `smbios1` except the UUID. */
 function decodedSmbios(parts: Parts): Parts {
   const decoded = (value: string): string => Buffer.from(value, 'base64').toString();
-  return Object.fromEntries(
-    Object.entries(parts).map(([name, value]) => [name, name === 'uuid' ? value : decoded(value)]),
-  );
+  return mapValues(parts, (value, name) => (name === 'uuid' ? value : decoded(value)));
 }
 
 /** The name of a volume is no setting. Of `local-lvm:vm-101-disk-0,size=20G`, only the storage and the size count. */
@@ -85,7 +85,7 @@ function volumeParts(kind: string, { file = '', size, ...rest }: Parts): Parts {
   // A disk of the host, like `/dev/sdb`.
   if (file.startsWith('/')) return { ...rest, file };
   const [storage = ''] = file.split(':');
-  const gib = sizeInGib(size) ?? Number(size) / 2 ** 30;
+  const gib = sizeInGib(size) ?? Number(size) / GIB;
   return { storage, size: String(Math.ceil(gib)), ...rest };
 }
 

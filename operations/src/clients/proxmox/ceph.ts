@@ -1,3 +1,4 @@
+import { sum } from 'es-toolkit/math/sum';
 import type { ResourceRow } from './guests.js';
 import { readPath, type Reader } from './reads.js';
 import { ProxmoxError } from './request.js';
@@ -143,7 +144,7 @@ function copiesPerHost(rule: string): number {
       if (type !== 'osd') return 1;
       return Number(count) > 0 ? Number(count) : Infinity;
     });
-  return counts.length > 0 ? counts.reduce((sum, count) => sum + count) : Infinity;
+  return counts.length > 0 ? sum(counts) : Infinity;
 }
 
 function osdsIn({ id, type, host = '', status, children = [] }: Branch): CephDaemon[] {

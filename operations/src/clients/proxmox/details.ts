@@ -1,9 +1,7 @@
 import { uuidIn } from './options.js';
 import { type GuestConfig, readConfig, type Reader } from './reads.js';
 import type { Inventory, SiteGuest, SiteHost, SiteStorage } from './inventory.js';
-
-const MIB = 2 ** 20;
-const GIB = 2 ** 30;
+import { MIB, GIB } from '../../runtime/sizes.js';
 
 /** An inventory in the units of the stack file, with the configuration of each VM. `init` and `adopt` write from it. */
 export interface SiteDetails {

@@ -1,4 +1,4 @@
-const MIB = 2 ** 20;
+import { MIB } from '../../runtime/sizes.js';
 
 /** MiB that a host keeps for itself (Proxmox, ZFS, Ceph): an eighth of its memory, from 2 to 8 GiB. */
 export function hostReserve(memory: number): number {

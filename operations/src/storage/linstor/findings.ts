@@ -1,3 +1,4 @@
+import { sumBy } from 'es-toolkit/math/sumBy';
 import type { Settings } from '../../runtime/contract/contract.js';
 import { guardedPools } from '../../runtime/contract/settings.js';
 import { findingsAbout, type Finding, type FindingOrList, type WayOut } from '../../runtime/findings/finding.js';
@@ -55,7 +56,7 @@ export function evacuationOf(view: LinstorView): Evacuation {
   return {
     replicas: (node, settings) => {
       const replicas = replicasToMove(view, node, guardedPools(settings));
-      return { count: replicas.length, bytes: replicas.reduce((sum, replica) => sum + sizeOf(replica), 0) };
+      return { count: replicas.length, bytes: sumBy(replicas, sizeOf) };
     },
     findings: (node, settings, kept, earlier = [], removed = []) =>
       kept

@@ -19,6 +19,7 @@ import {
   sameName,
   sizeOf,
 } from './rules.js';
+import { GIB } from '../../runtime/sizes.js';
 
 /** Everything that decides where replicas can be placed. */
 export interface LinstorView {
@@ -148,5 +149,5 @@ export function groupOf({ groups, definitions }: Groups, resource: string): Lins
 }
 
 export function gib(bytes: number): string {
-  return `${(bytes / 2 ** 30).toFixed(1)} GiB`;
+  return `${(bytes / GIB).toFixed(1)} GiB`;
 }

@@ -1,3 +1,4 @@
+import { sumBy } from 'es-toolkit/math/sumBy';
 import type { LinstorLayer, LinstorNode, LinstorResource, LinstorVolume } from '../../clients/linstor/types.js';
 import { DEAD_MACHINE } from '../../runtime/findings/runbooks.js';
 
@@ -180,7 +181,7 @@ export function leftToSync(resources: LinstorResource[]): Record<string, number>
 
 /** The size of a replica in bytes. */
 export function sizeOf(resource: LinstorResource): number {
-  const kib = (resource.volumes ?? []).reduce((sum, volume) => sum + volumeKib(volume), 0);
+  const kib = sumBy(resource.volumes ?? [], volumeKib);
   return kib * 1024;
 }
 

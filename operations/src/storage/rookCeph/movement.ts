@@ -1,4 +1,5 @@
 import { request } from 'node:http';
+import { sumBy } from 'es-toolkit/math/sumBy';
 import { exchange } from '../../clients/http.js';
 import type { Kubernetes } from '../../clients/kubernetes.js';
 import { type Budget, namespacedName, type Pod } from '../../clients/kubernetesObjects.js';
@@ -51,7 +52,7 @@ async function metricsOf(kubernetes: Kubernetes, manager: Pod): Promise<string> 
 function measured(ceph: CephCluster, metrics: string): Movement | undefined {
   const sum = (name: string): number => {
     const samples = [...metrics.matchAll(new RegExp(`^${name}(?:\\{.*\\})? ([\\d.e+]+)$`, 'gm'))];
-    return samples.reduce((total, [, value]) => total + Number(value), 0);
+    return sumBy(samples, ([, value]) => Number(value));
   };
   const [groups, objects] = [sum('ceph_pg_total'), sum('ceph_num_objects_misplaced')];
   if (!(groups > 0)) return undefined;

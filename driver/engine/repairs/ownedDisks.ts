@@ -16,8 +16,9 @@ type Found = { proxmox: { writer: Api }; vms: ProxmoxRow[] };
 interface PromisedDisk {
   entry: StateEntry;
   user: DiskUser;
-  /** That of the VM. */
+  /** Those of the VM. */
   description: unknown;
+  host: unknown;
 }
 
 /**
@@ -27,9 +28,11 @@ interface PromisedDisk {
  */
 export async function forgetPromisedVolumes(resources: StateEntry[], found: Found): Promise<number> {
   const unkept = await unkeptOf(promisedIn(resources), found);
-  for (const { entry, description } of unkept) {
+  for (const { entry, description, host } of unkept) {
     // With the description of the next VM, a direct `pulumi up` would not see that the disk needs its holder.
-    const asBefore = (side: unknown): Mapping => mapping(withValueAt(side, ['order', 'description'], description));
+    // With its host, an undone move would record the name again.
+    const asBefore = (side: unknown): Mapping =>
+      mapping(withValueAt(withValueAt(side, ['order', 'description'], description), ['order', 'host'], host));
     entry.inputs = asBefore(entry.inputs);
     entry.outputs = { ...asBefore(entry.outputs), volume: '' };
   }
@@ -66,7 +69,12 @@ function promisedIn(resources: StateEntry[]): PromisedDisk[] {
       const inputs = mapping(plain(vm?.inputs));
       const disk = listOf(inputs['disks']).find((one) => mapping(one)['interface'] === keyOf(order));
       if (disk === undefined || mapping(disk)['pathInDatastore']) return [];
-      return { entry, user: { ...order, vmId: Number(inputs['vmId']) }, description: inputs['description'] };
+      return {
+        entry,
+        user: { ...order, vmId: Number(inputs['vmId']) },
+        description: inputs['description'],
+        host: inputs['nodeName'],
+      };
     });
 }
 

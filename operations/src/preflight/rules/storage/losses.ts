@@ -33,7 +33,8 @@ export function lossFindings(
   return [
     ...refused.map((copy) => {
       const words = isGone ? ofGoneCopy(copy, node) : ofCopy(copy, machine, isUnreachable && mayBeOnDataDisk(copy));
-      const isNameable = !copy.wholeSystem && !copy.mustBeDeleted;
+      // The stack file has no name for a LINSTOR resource without a PersistentVolume.
+      const isNameable = !copy.wholeSystem && !copy.mustBeDeleted && /[/:]/.test(copy.name);
       return blocker('last-copy', {
         node,
         ...words,

@@ -47,7 +47,7 @@ export function destroyPlanText(plan: DestroyPlan): string {
   return [
     `Destroy cluster ${plan.cluster}: ${counted(plan.deleted, 'resource')} of the stack.`,
     ...(machines.length > 0 ? [textTable(['', 'VM', 'name', 'host'], rows), ...evidence] : []),
-    'Deleted: the VMs above with their system and scratch disks; templates and images.',
+    'Deleted: the VMs above with their snapshots, system and scratch disks; templates and images.',
     ...usersLines('ALSO DELETED: your own resources that need the cluster', deleted),
     ...sources,
     plan.deletesSecrets

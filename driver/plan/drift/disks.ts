@@ -99,7 +99,7 @@ function unprotected({ live }: Sides, { user, volume = '', earlier, obstacle }: 
   // One Move Storage cannot put a copy next to its original.
   const isRestored = earlier !== undefined && isAlike(earlier, volume);
   const message =
-    `The data disk of ${node} is now ${volume}${isRestored ? ', after a restore or a move back to that storage' : ''}. VM ${vmId} owns that, so Proxmox would delete it with the VM.` +
+    `The data disk of ${node} is now ${volume}${isRestored ? ', after a restore or a move back to that storage' : ''}. VM ${vmId} owns that, so removing the VM in Proxmox would delete it.` +
     (earlier === undefined ? '' : ` The disk from before, ${earlier}, still exists.`);
   if (isRestored && live.row?.status === 'stopped') {
     const keep = command('keep the restored data', 'restore-disk', node, '--from', String(vmId));
@@ -280,7 +280,7 @@ function unusedDisks(sides: Sides): Drift[] {
   const undo = {
     text: `If you are sure that it has no data that you need, remove it under Hardware of VM ${row.vmid}.`,
   };
-  const message = `${wanted.name} cannot be replaced, because Proxmox would delete the unused disk ${volume} with its VM.`;
+  const message = `${wanted.name} cannot be replaced, because its VM has the unused disk ${volume}, whose data the next VM would lack.`;
   return [
     driftBy('unused-disk', { node: wanted.name, of: 'disk', setting: key, found: volume }, message, { keep, undo }),
   ];

@@ -242,7 +242,7 @@ export async function moveToHolder(
   throw wouldBeLost(user, volume, notHeld(holder, moved));
 }
 
-/** Storage systems may use them. Proxmox deletes them with the VM, or they are disks of the host that only this VM has. */
+/** Storage systems may use them, and their checks count all data outside of the system disk as kept for the next VM. */
 function refuseOtherDisks(config: GuestConfig, user: DiskUser): void {
   const { node, vmId } = user;
   const kept = eachDisk(user).map(keyOf);
@@ -283,7 +283,7 @@ function refuseDroppedDisks({ config, rows }: Present, user: DiskUser): void {
 }
 
 /**
- * Call for a VM whose disks are all deleted with it. Storage systems and volumes of the cluster are checked, but nothing there
+ * Call for a VM whose disks no next VM gets. Storage systems and volumes of the cluster are checked, but nothing there
  * shows the data of a detached disk. @throws PreconditionFailed.
  */
 export async function refuseDetachedDisks(api: Api, { vmId, host }: DiskUser): Promise<void> {
@@ -295,7 +295,7 @@ export async function refuseDetachedDisks(api: Api, { vmId, host }: DiskUser): P
   if (found.length === 0) return;
   const disks = found.map((key) => `${key} (${fileIn(config[key])})`);
   throw new PreconditionFailed({
-    message: `Proxmox would delete ${counted(disks.length, 'detached disk')} with VM ${vmId}: ${named(disks)}.`,
+    message: `VM ${vmId} is not deleted while it has ${counted(disks.length, 'detached disk')}, whose data its node may need: ${named(disks)}.`,
     remedy: {
       fix: 'check whether you need its data. Give it to another VM (Disk Action, Reassign Owner), or remove it',
     },
@@ -303,14 +303,21 @@ export async function refuseDetachedDisks(api: Api, { vmId, host }: DiskUser): P
 }
 
 /** A disk that could not be unplugged is missing from the configuration, until a stop of the VM makes it an unused disk. */
-async function refusePendingDetach(api: Api, { vmId, host }: Pick<DiskUser, 'vmId' | 'host'>): Promise<void> {
-  const disks = (await readPending(api, { host, vmId }))
+export async function readPendingDetaches(
+  api: Api,
+  { vmId, host }: Pick<DiskUser, 'vmId' | 'host'>,
+): Promise<string[]> {
+  return (await readPending(api, { host, vmId }))
     .filter(({ key, value }) => ATTACHED.test(key) && !String(value).includes('media=cdrom'))
     .filter(({ value, pending }) => volumeOwnerId(fileIn(value)) === vmId && fileIn(pending) !== fileIn(value))
     .map(({ key, value }) => `${key} (${fileIn(value)})`);
+}
+
+async function refusePendingDetach(api: Api, { vmId, host }: Pick<DiskUser, 'vmId' | 'host'>): Promise<void> {
+  const disks = await readPendingDetaches(api, { host, vmId });
   if (disks.length === 0) return;
   throw new PreconditionFailed({
-    message: `Proxmox would delete ${named(disks)} with VM ${vmId}, because the detach waits for a restart of that VM.`,
+    message: `VM ${vmId} is not deleted while it still uses ${named(disks)}, whose detach waits for a restart of that VM.`,
     remedy: { fix: `restart the VM, which takes its pods down. On ${host}: qm reboot ${vmId}` },
   });
 }

@@ -3,8 +3,16 @@ import { optionParts } from '../clients/proxmox/options.js';
 import { readConfig } from '../clients/proxmox/reads.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { proxOps } from '../runtime/findings/remedy.js';
-import { giveToSpareVm, readPresence } from './earlierDisk.js';
-import { checkOwnedDisk, handOverProblem, moveToHolder, refuseSnapshots, type Report, shutDown } from './handOver.js';
+import { giveToSpareVm, readPresence, spareVm } from './earlierDisk.js';
+import {
+  checkOwnedDisk,
+  handOverProblem,
+  moveToHolder,
+  readPendingDetaches,
+  refuseSnapshots,
+  type Report,
+  shutDown,
+} from './handOver.js';
 import { type Api, attachedVolume, type DiskUser, fileIn, isCsiVolume, volumeOwnerId } from './holder.js';
 
 /* Proxmox deletes a disk with the VM that owns it. The state may be old or wrong, so these functions ask Proxmox. */
@@ -36,6 +44,8 @@ export async function checkSaving(api: Api, user: DiskUser): Promise<void> {
 export async function saveDataDisks(api: Api, user: DiskUser, report: Report): Promise<void> {
   const keys = (await readDataDisks(api, user)).map(keyOf);
   await checkSaving(api, user);
+  // The stop makes such a disk an unused one. Only then can the deletion guard see and save it.
+  if ((await readPendingDetaches(api, user)).length > 0) await shutDown(api, user);
   await saveDisks(api, user, keys, report);
 }
 
@@ -47,7 +57,8 @@ export async function saveDisks(api: Api, user: DiskUser, keys: string[], report
     const slot = slotAt(key);
     if (slot === undefined) {
       await refuseSnapshots(api, user, key);
-      await giveToSpareVm(api, user, user, key);
+      const spare = await giveToSpareVm(api, user, user, key);
+      report(`VM ${spare.vmid} (${spareVm(user).name}) keeps its disk ${key}`);
       continue;
     }
     const disk = { ...user, slot };

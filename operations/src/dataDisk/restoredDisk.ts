@@ -83,7 +83,7 @@ export async function checkRestoredDisk(api: Api, given: RestoredDisk): Promise<
     if (isDone) return { ...exchange, restored: undefined };
     throw new PreconditionFailed({
       message: `VM ${disk.from} has no restored disk as ${keyOf(disk)}${restored === undefined ? '' : `, but ${restored}`}.`,
-      remedy: 'use a backup that includes the data disk: one made with proxmox.backupDataDisks',
+      remedy: 'use a backup that includes the data disk: one made while that disk had the option Backup',
     });
   }
   // A node whose disk neither the state nor a holder has takes the name that the restored disk gets.

@@ -47,7 +47,8 @@ function realWitnesses(access: ClusterAccess): Witnesses & { api: Api } {
 
 /**
  * The provider of VMs deletes whatever has the id. This resource depends on its VM, so the engine deletes it right before the
- * VM, and its delete is the deletion check, after which the VM owns no disk with data. States store the path of this file and the name of this function.
+ * VM, and its delete is the deletion check, after which the VM owns only its system and scratch disks. States store the path
+ * of this file and the name of this function.
  */
 export function deletionGuardProvider(
   { env, processes, witnesses }: GuardDeps = { env: process.env, processes: realProcesses, witnesses: realWitnesses },

@@ -184,6 +184,14 @@ describe('the data disk of a node, on the API of Proxmox', () => {
       assert.equal((await config(HOLDER))['protection'], 1);
     });
 
+    it('becomes an unused disk, which the deletion guard saves, if its detach waits for a stop', async () => {
+      createVm({ scsi1: 'local-lvm:20', hotplug: '0' });
+      await lab.cluster.console.run(['qm', 'set', '8004', '--delete', 'scsi1']);
+      assert.equal((await config(8004))['unused0'], undefined);
+      await saveDataDisks(api, user, () => undefined);
+      assert.match(String((await config(8004))['unused0']), /^local-lvm:vm-8004-disk/);
+    });
+
     it('is not confused with a scratch disk in its slot', async () => {
       createVm({ scsi1: 'local-lvm:20,serial=scratch1' });
       await saveDataDisks(api, user, () => undefined);

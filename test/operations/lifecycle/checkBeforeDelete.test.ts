@@ -47,8 +47,16 @@ describe('gate', () => {
       world.proxmox.answers.set('/storage', [{ storage: 'local-lvm' }]);
       world.proxmox.answers.set('/snapshot', [{ name: 'monday' }]);
       world.proxmox.answers.set('/qemu/8011/config', { scsi1: `${volume},size=20G` });
-      await expectStepError(check(), /snapshot of the data disk of w1/, /qm delsnapshot 8011 monday/);
+      await expectStepError(check(), /cannot give scsi1 to another VM/, /qm delsnapshot 8011 monday/);
       assert.deepEqual(world.proxmox.writes, []);
+    });
+
+    it('stops a direct update at a snapshot, until the stack file names it', async () => {
+      world.proxmox.answers.set('/snapshot', [{ name: 'monday' }]);
+      await expectStepError(check(), /snapshot monday would be deleted/, /expendableVolumes=vmSnapshot:w1\/monday/);
+      const inputs = world.inputs('w1');
+      const settings = { ...inputs.settings, expendableVolumes: ['vmSnapshot:w1/monday'] };
+      await world.clock.run(leave('gate', { ...inputs, settings }, run.ctx, run.deps));
     });
 
     it('stops if a disk was detached from the VM, whose data nothing in the cluster shows', async () => {

@@ -10,7 +10,6 @@ export const LOSS_CODES = {
   'last-copy': "The last known copy of a volume would be lost with the node's VM, or was lost with it.",
   'linstor-last-copy-gone':
     'A node would get an empty disk, but no other node has a good copy of one of its LINSTOR resources.',
-  'vm-disk-lost': "A disk that the stack file does not have would be deleted with the node's VM.",
   'vm-snapshot-lost': "A Proxmox snapshot would be deleted with the node's VM.",
   'volume-in-use': 'The stack file removes a Talos volume that has the data of pods.',
   'volume-key-lost': "The node's next VM could not open an encrypted volume on its data disk.",
@@ -172,7 +171,7 @@ export const BLOCKER_CODES = {
   'template-without-disk': 'A template has lost its disk.',
   'too-few-cores': 'The new VM has more cores than its host.',
   unreachable: 'Proxmox, Kubernetes, Talos or another system does not answer, or refuses the connection.',
-  'unused-disk': 'A VM has an unused disk, which would be deleted with it.',
+  'unused-disk': 'A VM has an unused disk, whose data nothing in the cluster shows.',
   'vm-cloned': "Proxmox has a copy of a node's VM.",
   'vm-converted': 'The VM of a node was converted to a template.',
   'vm-down': 'The VM of a node does not run: for example, it is stopped, paused or removed, or its host is down.',

@@ -40,6 +40,14 @@ describe('a VM without its system disk', function () {
     assert.match(await planOf(day, 'w2'), /its VM has lost its system disk[^]*The VM of w2 will be deleted/);
   });
 
+  it('gets a new one although Proxmox lists a snapshot, which was lost with that disk', async () => {
+    const day = await BadDay.start();
+    await day.site.shell(['qm', 'snapshot', '102', 'monday']);
+    await day.outages.loseSystemDisk('c2');
+    const { exitCode, printed } = await day.run('roll --replace c2');
+    assert.equal(exitCode, 0, printed);
+  });
+
   it('counts as missing after that disk was detached and removed', async () => {
     const day = await BadDay.start();
     for (const line of ['qm stop 112', 'qm set 112 --delete scsi0']) await day.site.shell(line.split(' '), 'thor');

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { keyOf } from '../../../../lab/linstor/model/state.js';
 import { SimulatedStack } from '../../../simulation/engine/stack';
+import { BadDay } from '../../../simulation/histories/badDays/badDay';
 import { edited } from '../../../simulation/histories/edits';
 import { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
 import { NO_TROUBLE } from '../../../simulation/process';
@@ -154,14 +155,17 @@ describe('a data disk that its VM owns', function () {
 });
 
 describe('the backup option of data disks', () => {
-  it('is switched on in a running cluster without a change of any node, unless the stack file says no', async () => {
-    const history = await ProxmoxHistory.start({ system: 'local-lvm', data: 'local-lvm' });
-    const isLeftOut = async (value: boolean | undefined): Promise<boolean> => {
-      history.text = edited(history.text, [{ key: 'proxmox.backupDataDisks', value }]);
-      const { exitCode, begun, output } = await history.run(['roll']);
-      assert.deepEqual([exitCode, begun, (await history.status()).differences], [0, [], []], output);
-      return String(history.proxmox.site.vms.find(VM)?.config['scsi1']).includes('backup=0');
-    };
-    assert.deepEqual([await isLeftOut(false), await isLeftOut(undefined)], [true, false]);
-  });
+  for (const [what, cluster] of Object.entries({ built: {}, adopted: { adopted: 'Terraform' } } as const))
+    it(`is switched on without a change of any ${what} node, unless the stack file says no`, async () => {
+      const day = await BadDay.start(cluster);
+      await day.run('roll');
+      const { site } = day;
+      const isLeftOut = async (value: boolean | undefined): Promise<boolean> => {
+        day.edit({ 'proxmox.backupDataDisks': value });
+        const { exitCode, begun, printed } = await day.run('roll');
+        assert.deepEqual([exitCode, begun, (await site.status()).differences], [0, [], []], printed);
+        return String(site.proxmox.site.vms.find(VM)?.config['scsi1']).includes('backup=0');
+      };
+      assert.deepEqual([await isLeftOut(false), await isLeftOut(undefined)], [true, false]);
+    });
 });

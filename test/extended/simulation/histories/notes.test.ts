@@ -57,6 +57,17 @@ describe('notes of a VM', () => {
       assert.deepEqual([vm()['vmgenid'], (await day.site.plan())?.nodes], [next, []]);
     });
 
+  it('go to the VM of a rollback, once', async () => {
+    const { day, vm, notes } = await withNotes();
+    const generations = new Set([vm()['vmgenid']]);
+    for (const line of ['release v1.13.1 --kubernetes v1.34.1', 'roll --nodes c1', 'rollback c1']) {
+      const { exitCode, printed } = await day.run(line);
+      assert.deepEqual([exitCode, notes()], [0, NOTES], printed);
+      generations.add(vm()['vmgenid']);
+    }
+    assert.equal(generations.size, 3);
+  });
+
   it('outlast a run that is killed without a VM, and no one can read them in the lease', async () => {
     const { day, notes, generation, vm } = await withNotes();
     const { site } = day.site;

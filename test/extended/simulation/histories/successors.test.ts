@@ -112,10 +112,22 @@ describe('what would be lost with a VM', () => {
     assert.deepEqual([await upgraded(), (await day.site.plan())?.blockers], [['c1', 'c3'], []]);
   });
 
-  it('keeps the VMs whose new disks would put all copies of a volume on one host', async () => {
-    day = await BadDay.start({ isLarge: true });
-    day.edit({ 'rollout.alwaysEvacuate': true });
-    console.log(day.site.text);
+  it("keeps the VMs with a DaemonSet's directory, and blocks a change that only a new VM can make", async () => {
+    const { api, workloads } = day.site.site.world;
+    const put = api.put.bind(api);
+    const volumes = [{ name: 'data', hostPath: { path: '/var/lib/objects' } }];
+    const containers = [{ name: 'main', volumeMounts: [{ name: 'data', mountPath: '/data' }] }];
+    api.put = (path, object) =>
+      put(
+        path,
+        path.includes('/pods/objects-') ? { ...object, spec: { ...object.spec, volumes, containers } } : object,
+      );
+    workloads.add({ kind: 'DaemonSet', namespace: 'default', name: 'objects' });
+    await day.site.inProxmox(() => undefined);
+    await day.run(MINOR);
+    assert.match(await reasonOf('w2'), /a new VM would lose the data in default:\/var\/lib\/objects$/);
+    day.edit({ 'nodes.w2.hardware.disk': 10 });
+    assert.deepEqual(await blockedBy('roll'), [['last-copy', ['default:/var/lib/objects']]]);
   });
 
   it('keeps a VM whose snapshots cannot be read', async () => {
@@ -148,25 +160,37 @@ describe('what would be lost with a VM', () => {
     assert.equal(vm(102)?.snapshots?.length ?? 0, 0);
   });
 
-  it('blocks the removal of a node with a snapshot, or with a disk that the stack file does not have', async () => {
-    await snapshot(102);
+  it('blocks the removal of a node with a snapshot, and offers no name if a disk must outlive that VM', async () => {
     await day.site.shell(['qm', 'set', '103', '--scsi5', 'local-lvm:1']);
+    for (const vmId of [102, 103]) await snapshot(vmId);
     day.edit({ 'nodes.c2': undefined, 'nodes.c3': undefined });
     assert.deepEqual(await blockedBy('roll'), [
       ['vm-snapshot-lost', ['vmSnapshot:c2/before-upgrade']],
-      ['vm-disk-lost', ['disk:c3/scsi5']],
+      ['vm-snapshot-lost', undefined],
     ]);
+    assert.deepEqual(await blockedBy('roll --set rollout.expendableVolumes=vmSnapshot:*'), [
+      ['vm-snapshot-lost', undefined],
+    ]);
+  });
+
+  it('removes a node with a disk that the stack file does not have, and keeps that disk', async () => {
+    await day.site.shell(['qm', 'set', '113', '--scsi5', 'local-lvm:7']);
+    const { volumes } = day.site.proxmox.site;
+    const { content } = volumes.get(String(vm(113)?.config['scsi5']).replace(/,.*/, ''), 'loki');
+    day.edit({ 'nodes.w3': undefined });
+    await succeeds('roll');
+    assert.deepEqual([vm(113), volumes.all().some((one) => one.content === content)], [undefined, true]);
+  });
+
+  it('blocks the replacement of a node with a data disk and a snapshot, whatever the stack file names', async () => {
+    await snapshot(112);
+    day.edit({ 'rollout.expendableVolumes': ['vmSnapshot:*'] });
+    assert.deepEqual(await blockedBy('roll --replace w2'), [['data-disk-not-transferable', undefined]]);
   });
 
   it('stops the last check at a snapshot that was taken during the drain', async () => {
     const { generation } = machine('c2');
-    day.outages.before(/^drain c2\|PATCH/, () => {
-      console.log('HOOK');
-      void day.site.proxmox.console.run(['qm', 'snapshot', '102', 'late']).then(
-        (x) => console.log('DONE', x),
-        (e) => console.log(e),
-      );
-    });
+    day.outages.before(/^drain c2\|PATCH/, () => void day.site.proxmox.console.run(['qm', 'snapshot', '102', 'late']));
     const { exitCode, printed } = await day.run('roll --replace c2');
     assert.match(printed, /snapshot late would be deleted with the VM of c2/);
     assert.deepEqual([exitCode, machine('c2').generation, vm(102)?.snapshots?.length], [3, generation, 1]);

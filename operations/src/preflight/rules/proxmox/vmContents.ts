@@ -1,66 +1,50 @@
-import { eachDisk, keyOf, type Slots } from '../../../clients/diskSlots.js';
+import { SCRATCH } from '../../../clients/diskSlots.js';
 import { ownDisks } from '../../../clients/proxmox/drives.js';
 import { readConfig, type Reader, readSnapshotNames } from '../../../clients/proxmox/reads.js';
-import type { NodeTarget, Settings } from '../../../runtime/contract/contract.js';
+import type { NodeTarget } from '../../../runtime/contract/contract.js';
 import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
 import { refuseLosses } from '../../../runtime/findings/loss.js';
 import { onHost, person } from '../../../runtime/findings/ways.js';
 import { named } from '../../../runtime/words.js';
 import type { Step } from '../../../step/step.js';
 import { liveOptions } from '../../../vmOptions/vmOptions.js';
-import { isAcceptedMissing, subjectOn } from '../../../workloads/accepted.js';
-import { runnerOf } from '../../ownChange.js';
 
-/* What Proxmox deletes with a VM, and nothing in the cluster shows. */
+/* What Proxmox deletes with a VM, and nothing in the cluster shows. Further disks are not lost: the deletion guard saves them. */
 
 const { blocker } = findingsAbout('proxmox');
 
 type NodeVm = Pick<NodeTarget, 'name' | 'vmId' | 'host'>;
 
 /** @throws ProxmoxError. */
-export async function snapshotFindings(api: Reader, { name: node, vmId, host }: NodeVm): Promise<Finding[]> {
+export async function snapshotFindings(api: Reader, vm: NodeVm): Promise<Finding[]> {
+  const { name: node, vmId, host } = vm;
   const names = await readSnapshotNames(api, { host, vmId });
   if (names.length === 0) return [];
   const object = `Proxmox ${names.length === 1 ? 'snapshot' : 'snapshots'} ${named(names)}`;
   const removals = names.map((name) => ['qm', 'delsnapshot', vmId, name]);
-  return [
-    blocker('vm-snapshot-lost', {
-      node,
-      object,
-      lost: names.map((name) => `vmSnapshot:${node}/${name}`),
-      message: `The ${object} would be deleted with the VM of ${node}.`,
-      next: person(onHost('remove what you no longer need to go back to', host, ...removals).text),
-    }),
-  ];
+  const message = `The ${object} would be deleted with the VM of ${node}.`;
+  const next = person(onHost('remove what you no longer need to go back to', host, ...removals).text);
+  const disks = await disksToSave(api, vm);
+  // No name accepts these snapshots: the deletion guard would fail after the node has left.
+  const details =
+    disks.length > 0
+      ? { message: `${message} Proxmox cannot give ${named(disks)} to another VM while a snapshot exists.` }
+      : { message, lost: names.map((name) => `vmSnapshot:${node}/${name}`) };
+  return [blocker('vm-snapshot-lost', { node, object, next, ...details })];
 }
 
-/** Disks that a person has attached. @param vm with the slots of its data disks. @throws ProxmoxError. */
-export async function foreignDiskFindings(api: Reader, vm: NodeVm & Slots, settings: Settings): Promise<Finding[]> {
-  const { name: node, vmId } = vm;
+/** The keys of the disks that the VM owns, besides its system disk and its scratch disks. */
+async function disksToSave(api: Reader, vm: NodeVm): Promise<string[]> {
   const config = await readConfig(api, vm);
   // These have the system disk under another name, and no unused disk.
-  const options = liveOptions(config, vmId);
-  return ownDisks(config, vmId)
-    .filter(({ key }) => key in options && !options[key]?.['serial']?.startsWith('scratch'))
-    .filter(({ key }) => !eachDisk(vm).map(keyOf).includes(key) && !isAcceptedMissing(subjectOn(node, key), settings))
-    .map(({ key, volume }) =>
-      blocker('vm-disk-lost', {
-        node,
-        object: `disk ${key}`,
-        lost: [`disk:${node}/${key}`],
-        message: `The disk ${key} (${volume}) would be deleted with the VM of ${node}, because it is no data disk of the stack file.`,
-        next: person('To keep it, give it to another VM in Proxmox (Disk Action, Reassign Owner).'),
-      }),
-    );
+  const options = liveOptions(config, vm.vmId);
+  const keys = ownDisks(config, vm.vmId).map(({ key }) => key);
+  return keys.filter((key) => key in options && !options[key]?.['serial']?.startsWith(SCRATCH));
 }
 
 /** Call for a VM that will be deleted. @throws PreconditionFailed. @throws ProxmoxError if Proxmox cannot show it. */
-export async function refuseLostContents(step: Step): Promise<void> {
-  const { session, node, settings, ctx } = step;
-  const { writer } = session.proxmox;
-  const slots = [node, ctx.successor ?? node].flatMap(({ dataSlots = [1] }) => dataSlots);
-  // A plan has compared the disks with those of the next VM, and knows which of them the stack file has dropped.
-  const isCompared = ctx.successor !== null && !runnerOf(step).isDirect;
-  const disks = isCompared ? [] : await foreignDiskFindings(writer, { ...node, slots }, settings);
-  refuseLosses([...(await snapshotFindings(writer, node)), ...disks], settings);
+export async function refuseLostContents({ session, node, settings }: Step): Promise<void> {
+  // Its snapshots were lost with its system disk.
+  if (settings.goneNodes?.includes(node.name)) return;
+  refuseLosses(await snapshotFindings(session.proxmox.writer, node), settings);
 }

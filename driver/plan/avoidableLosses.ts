@@ -79,8 +79,9 @@ async function trial(stack: Stack, plan: PreflightPlan, context: RolloutContext)
   return { ...found, findings: found.findings.filter((one) => one.severity === 'blocker' && isLost(one)) };
 }
 
-function namesOf({ code, object, lost = [object] }: Finding): string[] {
-  return lost.map((name) => `${code} ${name}`);
+/** The directory of a DaemonSet has the same name on every node. */
+function namesOf({ code, node, object, lost = [object] }: Finding): string[] {
+  return lost.map((name) => `${code} ${node} ${name}`);
 }
 
 function inWords({ code, object, lost }: Finding): string {

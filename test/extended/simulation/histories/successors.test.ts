@@ -188,11 +188,26 @@ describe('what would be lost with a VM', () => {
     assert.deepEqual(await blockedBy('roll --replace w2'), [['data-disk-not-transferable', undefined]]);
   });
 
+  it('keeps a snapshot that was taken after a run was killed right before the deletion', async () => {
+    const { site } = day.site;
+    site.world.trouble = ({ request, process }) => {
+      if (!/^DELETE .*qemu\/102/.test(request)) return {};
+      site.kill(process.driver, 'both');
+      return { answer: 'no' };
+    };
+    assert.equal((await day.run('roll --replace c2')).exitCode, 'killed');
+    site.world.trouble = () => ({});
+    await snapshot(102);
+    const { printed } = await day.run('roll');
+    assert.match(printed, /snapshot before-upgrade would be deleted with the VM of c2/);
+    assert.deepEqual([vm(102)?.snapshots?.length, day.site.violations()], [1, []]);
+  });
+
   it('stops the last check at a snapshot that was taken during the drain', async () => {
     const { generation } = machine('c2');
-    day.outages.before(/^drain c2\|PATCH/, () => void day.site.proxmox.console.run(['qm', 'snapshot', '102', 'late']));
-    const { exitCode, printed } = await day.run('roll --replace c2');
-    assert.match(printed, /snapshot late would be deleted with the VM of c2/);
+    const act = () => day.site.proxmox.byHand.snapshot(102, 'late');
+    const { exitCode } = await day.site.run(['roll', '--replace', 'c2'], undefined, { phases: 2, act });
+    assert.match(day.story.join('\n'), /snapshot late would be deleted with the VM of c2/);
     assert.deepEqual([exitCode, machine('c2').generation, vm(102)?.snapshots?.length], [3, generation, 1]);
   });
 });

@@ -49,9 +49,12 @@ describe('an adopted cluster whose only LINSTOR node has the only replica', func
     assert.deepEqual(lab.engine.lab.parts.talos.byNode('w0')?.extensions, lab.spec.nodes[1]?.extensions);
   });
 
-  it('gets a new control plane with the same objects', async () => {
+  it('gets a new control plane with the same objects and notes', async () => {
     const [before, objects] = [generations(lab.engine), await objectIds(lab.engine)];
+    const vm = () => lab.engine.lab.parts.proxmox.site.vms.find(101)?.config ?? assert.fail();
+    vm()['description'] += '\n\nIn the cellar.';
     await roll('--replace', 'c0');
+    assert.match(String(vm()['description']), /^Talos v.*\n\nIn the cellar\.$/s);
     assert.notEqual(generations(lab.engine)['c0'], before['c0']);
     assert.deepEqual(await objectIds(lab.engine), objects);
   });

@@ -38,7 +38,6 @@ describe('notes of a VM', () => {
   for (const [what, cluster] of Object.entries({
     'a control plane': {},
     'an adopted node': { adopted: 'ISO' },
-    'the only control plane': { oneControlPlane: true },
   } as const))
     it(`go to the new VM of ${what}, and stay through later updates`, async () => {
       const { day, vm, notes, before, generation } = await withNotes(cluster);

@@ -199,7 +199,7 @@ export function testUpdateFrom(release: Release): void {
       if (format === 1)
         assert.match(
           (await cluster.pulumi('up', '--yes', '--skip-preview')).output,
-          /Proxmox would delete the data disk .* because VM \d+ owns it/,
+          /would not get its data disk .* because VM \d+ owns it/,
         );
       await replacesAndKeepsData([AFTER_UP], () => roll(AFTER_UP, ...FAST, '--strategy', 'replace'));
     });

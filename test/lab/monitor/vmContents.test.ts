@@ -58,17 +58,22 @@ describe('safety monitor, I9: what goes with a VM', () => {
 
   it('accepts only what the stack file names', async () => {
     for (const name of ['monday', 'tuesday']) await qm(`snapshot 8004 ${name}`);
-    writeStack("prox-ops:rollout: { expendableVolumes: ['vmSnapshot:*/monday', 'disk:w1', '*/*'] }");
+    writeStack("prox-ops:rollout: { expendableVolumes: ['vmSnapshot:*/monday', 'disk:w1/scsi1', '*/*'] }");
     assert.deepEqual(await afterDeletion(), ['the VM of w1 was deleted with its snapshot tuesday']);
   });
 
   it('accepts what the run names with --set', async () => {
-    startRun('1', 'rollout.expendableVolumes=shop/cache,disk:w1');
+    startRun('1', 'rollout.expendableVolumes=shop/cache,disk:w1/scsi1');
     assert.deepEqual(await afterDeletion(), []);
   });
 
+  it('does not accept the name of another disk, or that of a stranded one', async () => {
+    startRun('1', 'rollout.expendableVolumes=disk:w1/scsi2,disk:w1');
+    assert.deepEqual(await afterDeletion(), ['the VM of w1 was deleted with its data disk']);
+  });
+
   it('does not accept what an earlier run has named', async () => {
-    startRun('1', 'rollout.expendableVolumes=disk:w1');
+    startRun('1', 'rollout.expendableVolumes=disk:w1/scsi1');
     startRun('2');
     assert.deepEqual(await afterDeletion(), ['the VM of w1 was deleted with its data disk']);
   });

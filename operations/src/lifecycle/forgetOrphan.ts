@@ -10,7 +10,8 @@ import { expectWithin, type Step } from '../step/step.js';
 import { readNode } from '../node/cordon.js';
 import { tryReadEtcd, removeDeadMember } from '../etcd/etcd.js';
 import { callController, reachTimeout } from '../storageSteps/linstor/guard.js';
-import { forgetKubernetesNode, forgetSatellite } from './removeNode.js';
+import { forgetSatellite } from '../storageSteps/linstor/forgetSatellite.js';
+import { forgetKubernetesNode } from './removeNode.js';
 import { named } from '../runtime/words.js';
 
 /** A record in the cluster of a machine that no longer exists. */

@@ -388,6 +388,13 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'local-lvm' },
   ],
+  'the removal of the data disk of a LINSTOR satellite': [
+    [
+      { does: 'edit', kinds: ['data disk removed'], seed: 1242193617 },
+      { does: 'settle', seed: 1339869075 },
+    ],
+    { system: 'ceph', data: 'local-lvm' },
+  ],
   ...NAMED_ADOPTED,
   ...NAMED_WAYS_OUT,
 };

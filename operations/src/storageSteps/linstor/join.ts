@@ -5,6 +5,7 @@ import { listed, messageOf, PreconditionFailed } from '../../runtime/errors.js';
 import type { PollResult } from '../../runtime/time/waiting.js';
 import { StoppedWaiting, type Step } from '../../step/step.js';
 import { waitForLinstor, guardedLinstor, callController, reachTimeout, refuseEvicted } from './guard.js';
+import { forgetSatellite } from './forgetSatellite.js';
 import { LINSTOR } from '../../storage/linstor/linstor.js';
 import { waitForPools } from './pools.js';
 import { openToReplicas } from './target.js';
@@ -53,16 +54,18 @@ export async function waitUntilSettled(step: Step, linstor: Linstor, when: strin
 export async function rejoinLinstor(step: Step, pendingRestore: boolean): Promise<Record<string, string>> {
   const linstor = guardedLinstor(step);
   if (!linstor) return { linstor: 'not guarded' };
+  const progress = pendingRestore ? (await requireLease(step)).progress : undefined;
+  const hasDroppedDisk = progress?.hadSatellite === true && step.node.satellite === false;
+  if (hasDroppedDisk) await forgetUnlessOnline(step, linstor);
   if (!(await waitForSatellite(step, linstor))) return { linstor: 'no satellite' };
   const node = await callController(step, reachTimeout(step), () => linstor.node(step.node.name));
   if (node) refuseEvicted(node);
   const flagged = node !== undefined && hasFlag(node, 'EVACUATE');
-  const progress = pendingRestore ? (await requireLease(step)).progress : undefined;
   if (flagged && !progress?.evacuated)
     step.report('someone else has asked LINSTOR to evacuate the node, and that continues');
   if (!progress) return { linstor: 'online' };
   if (flagged && progress.evacuated) await restoreNode(step, linstor);
-  await waitForPools(step, linstor);
+  if (!hasDroppedDisk) await waitForPools(step, linstor);
   await openToReplicas(step, linstor, node);
   if (progress.replicasLost) await replaceLostReplicas(step, linstor, progress.places);
   await returnTieBreakers(step, linstor);
@@ -81,6 +84,15 @@ export async function rejoinLinstor(step: Step, pendingRestore: boolean): Promis
   await assertReplicaCounts(step, linstor, progress.places);
   step.report('all data is in place, and LINSTOR has no faults');
   return { linstor: 'restored' };
+}
+
+/**
+ * A VM without a data disk gets no DRBD, so LINSTOR would list its satellite as OFFLINE for ever. If the owner runs one
+ * there without a disk, Piraeus registers it again.
+ */
+async function forgetUnlessOnline(step: Step, linstor: Linstor): Promise<void> {
+  const node = await callController(step, reachTimeout(step), () => linstor.node(step.node.name));
+  if (node?.connection_status !== 'ONLINE') await forgetSatellite(step);
 }
 
 /** @returns false for a node that has no satellite and needs none. */

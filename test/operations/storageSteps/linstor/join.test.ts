@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { join } from '../../../../operations/src/lifecycle/steps';
+import { join, leave } from '../../../../operations/src/lifecycle/steps';
 import { expectStepError } from '../../support/expectStepError';
 import { World } from '../../support/world';
 import { NodeSteps } from '../../storage/nodeSteps';
@@ -121,6 +121,44 @@ describe('LINSTOR after a replacement', () => {
 
   it('does not wait for a node that has no satellite', async () => {
     assert.deepEqual(await rejoin('c1'), { linstor: 'no satellite' });
+  });
+
+  describe('by a VM without a data disk', () => {
+    const withoutDisk = (): ReturnType<World['inputs']> => {
+      const inputs = world.inputs('w1');
+      return { ...inputs, node: { ...inputs.node, satellite: false } };
+    };
+    const rejoinWithoutDisk = (): Promise<unknown> =>
+      world.clock.run(join('evacuation', withoutDisk(), w1.run.ctx, w1.run.deps));
+
+    it('removes its satellite', async () => {
+      await evacuate();
+      world.linstor.find('w1').connection_status = 'OFFLINE';
+      assert.deepEqual(await rejoinWithoutDisk(), { linstor: 'no satellite' });
+      assert.equal(await world.linstor.node('w1'), undefined);
+    });
+
+    it('does not remove a satellite that has a replica', async () => {
+      await evacuate();
+      world.linstor.replica('late', 'w1', 1);
+      world.linstor.find('w1').connection_status = 'OFFLINE';
+      await expectStepError(rejoinWithoutDisk(), /still has a replica of late/);
+      assert.deepEqual(asked(), ['evacuate w1']);
+    });
+
+    it('restores a satellite that runs without a disk, and waits for no pool', async () => {
+      await evacuate();
+      world.linstor.blankDisks.add('w1');
+      assert.deepEqual(await rejoinWithoutDisk(), { linstor: 'restored' });
+      assert.deepEqual(asked(), ['evacuate w1', 'restore w1']);
+    });
+
+    it('waits for the satellite if the earlier VM had no data disk either', async () => {
+      await world.clock.run(leave('evacuation', withoutDisk(), w1.run.ctx, w1.run.deps));
+      world.linstor.find('w1').connection_status = 'OFFLINE';
+      world.clock.after(30_000, () => void (world.linstor.find('w1').connection_status = 'ONLINE'));
+      assert.deepEqual(await rejoinWithoutDisk(), { linstor: 'restored' });
+    });
   });
 
   it('does not cancel an evacuation that prox-ops did not start', async () => {

@@ -97,8 +97,10 @@ export async function startCluster(run: PowerRun): Promise<ExitCode> {
     );
   if (proxmoxToken === '' && proxmoxEndpoint !== '')
     throw new Blocked('No node was started, because there is no token for Proxmox. Set PROXMOX_VE_API_TOKEN.');
-  const { method, unit } = await unitOf(run, 'start', 0);
-  await startAroundCauses(run, method);
+  const { causes = [], facts } = (await diagnosisWithin(run, 12 * DIAGNOSIS)) ?? {};
+  const halfReplaced = facts?.nodes.flatMap(({ member }) => (member.isOut ? member.name : [])) ?? [];
+  const { method, unit } = await unitOf(run, 'start', 0, halfReplaced);
+  await startAroundCauses(run, method, causes);
   await changeAsUnit(run, unit, (one) => returnToService([method], one));
   // A power cut may have ended a rollout while Flux was suspended.
   if (run.built) await cleanUpAfterCrash(run, await stackConfig(run.stack, { runsSops: false }));
@@ -125,8 +127,7 @@ function outlastsStart({ way }: Cause): boolean {
 }
 
 /** Starts the other VMs if a node cannot start, and does not wait for a cluster that cannot become healthy. @throws CommandError. */
-async function startAroundCauses(run: PowerRun, method: ClusterPower): Promise<void> {
-  const { causes = [] } = (await diagnosisWithin(run, 12 * DIAGNOSIS)) ?? {};
+async function startAroundCauses(run: PowerRun, method: ClusterPower, causes: Cause[]): Promise<void> {
   const nodes = causes.flatMap(({ node, isDown }) => (isDown ? (node ?? []) : []));
   const findings = causeFindings(causes.filter(outlastsStart), {
     command: 'start',
@@ -153,6 +154,7 @@ async function unitOf(
   { stack, access: given, built, log, runId }: PowerRun,
   command: string,
   seconds: number,
+  halfReplaced: string[] = [],
 ): Promise<{ method: ClusterPower; unit: ShutdownUnit; machines: NodeTarget[] }> {
   const ports = clusterPorts(stack);
   const { clock } = ports;
@@ -163,6 +165,7 @@ async function unitOf(
   const access = { ...given, controlPlanes };
   const method = new ClusterPower({
     nodes: machines,
+    halfReplaced,
     talos: access.talosconfig === '' ? undefined : ports.talos(access.talosconfig),
     proxmox: access.proxmoxToken === '' ? undefined : ports.proxmox(access.proxmoxEndpoint, access.proxmoxToken),
     clock,

@@ -36,6 +36,8 @@ const RECORDED_WITHIN = 10_000;
 
 export interface ClusterPowerOptions extends Pick<Power, 'talos' | 'proxmox'> {
   nodes: NodeTarget[];
+  /** The nodes that a run has left half replaced. Their VM may be half deleted or half made, and only `roll` repairs that. */
+  halfReplaced?: string[];
   clock: Clock;
   report: (message: string, node?: string) => void;
   /** On `clock.elapsed()`: when all machines are off. */
@@ -126,12 +128,16 @@ export class ClusterPower implements ChangeMethod {
 
   /** Starts control planes, then workers, and does not wait for their nodes. @throws Error. */
   async startVms(except: readonly string[] = []): Promise<void> {
-    const { proxmox, nodes } = this.options;
+    const { proxmox, nodes, halfReplaced = [] } = this.options;
     if (!proxmox && nodes.some(({ metal }) => !metal))
       throw new PreconditionFailed({ message: 'The VMs cannot be started without a Proxmox token.' });
     const start = async (power: Power): Promise<void> => {
       if (except.includes(power.node.name)) return;
-      if (proxmox && !power.node.metal) return powerOn(power, proxmox);
+      if (proxmox && !power.node.metal)
+        return powerOn(power, proxmox).catch((error: unknown) => {
+          if (!halfReplaced.includes(power.node.name)) throw error;
+          power.report(`its VM stays off until its replacement is finished: ${messageOf(error)}`);
+        });
       power.report('it has no VM that prox-ops could start. If the machine is off, switch it on now');
     };
     const problems: string[] = [];

@@ -1,6 +1,17 @@
 import type { Step } from '../draw';
 import type { Cluster } from '../simulate';
 
+function powerCutInMove(write: number): [Step[], Cluster] {
+  return [
+    [
+      { does: 'edit', kinds: ['host'], seed: 403895712 },
+      { does: 'cut', what: 'power', write, seed: 561069397 },
+      { does: 'settle', seed: 1908579678 },
+    ],
+    { system: 'ceph', data: 'ceph', adopted: 'ISO' },
+  ];
+}
+
 /** Bad days whose advice named the wrong cause, or led nowhere. */
 export const NAMED_BAD_DAYS: Record<string, [Step[], Cluster]> = {
   'two swapped leases, and an upgrade that waits': [
@@ -186,14 +197,9 @@ export const NAMED_BAD_DAYS: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'local-lvm', data: 'local-lvm', adopted: 'ISO' },
   ],
-  'a power cut while the new VM of a moved worker gets its own data disk': [
-    [
-      { does: 'edit', kinds: ['host'], seed: 403895712 },
-      { does: 'cut', what: 'power', write: 9, seed: 561069397 },
-      { does: 'settle', seed: 1908579678 },
-    ],
-    { system: 'ceph', data: 'ceph', adopted: 'ISO' },
-  ],
+  'a power cut while the old VM of a moved worker is deleted': powerCutInMove(7),
+  'a power cut before the new VM of a moved worker has its UUID': powerCutInMove(9),
+  'a power cut while the new VM of a moved worker is configured': powerCutInMove(11),
   'a VM that was deleted with its own data disk, and then a refresh': [
     [
       { does: 'in Proxmox', what: 'delete', seed: 1116642451 },

@@ -33,7 +33,7 @@ describe('what prox-ops says before a change', () => {
   });
 
   for (const command of ['reboot', 'rollback'])
-    it(`names the data that is lost before a ${command}`, async () => {
+    it(`refuses a ${command} that would lose the data in an emptyDir, until that loss is named`, async () => {
       await release('v1.12.5');
       await ops('roll');
       const { api } = site.site.world;
@@ -41,12 +41,25 @@ describe('what prox-ops says before a change', () => {
         .all('/api/v1/pods')
         .find((pod) => pod.metadata.ownerReferences[0].kind === 'ReplicaSet');
       const volumes = [{ name: 'uploads', emptyDir: {} }];
-      api.change(`/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`, { spec: { volumes } });
+      const containers = [{ name: 'main', volumeMounts: [{ name: 'uploads', mountPath: '/srv/uploads' }] }];
+      api.change(`/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`, { spec: { volumes, containers } });
+      const { exitCode, begun, output } = await site.run([command, spec.nodeName]);
+      assert.deepEqual([exitCode, begun], [2, []], output);
+      set('rollout.expendableVolumes', [/expendableVolumes=(emptyDir:\S+)/.exec(output)?.[1]]);
       assert.match(await firstWords(command, spec.nodeName), /empty-dir-data-lost/);
     });
 
-  it('refuses a rollback that would lose a change by hand, and names both ways out', async () => {
+  it('rolls a node back in place if a new VM would lose a change by hand', async () => {
     await release('v1.12.5');
+    await ops('roll');
+    await site.byHand('w2', { what: 'memory', memory: 9216 });
+    await ops('rollback', 'w2');
+    const { talos, memory } = (await site.nodes())['w2']!;
+    assert.deepEqual([talos, memory], ['v1.12.4', 9216]);
+  });
+
+  it('refuses a rollback whose new VM would lose a change by hand, and names both ways out', async () => {
+    await release('v1.12.5', 'v1.34.2');
     await ops('roll');
     await site.byHand('w2', { what: 'memory', memory: 9216 });
     const { exitCode, output } = await site.run(['rollback', 'w2']);

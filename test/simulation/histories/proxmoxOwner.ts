@@ -196,7 +196,10 @@ export class ProxmoxOwner extends Owner {
   private async rollPastRepairs(killedAt?: number): Promise<Ended> {
     for (let left = 2; ; left--) {
       const ended = await this.run(['roll'], killedAt);
-      if (left === 0 || ended.exitCode !== BLOCKED || !(await this.repair(ended.blockers?.[0] ?? {}))) return ended;
+      if (left === 0 || ended.exitCode !== BLOCKED) return ended;
+      const [first = {}] = ended.blockers ?? [];
+      if (first.code === 'data-disk-stranded' && first.ways?.keep) await this.follow(first.ways.keep, first, false);
+      else if (!(await this.repair(first))) return ended;
     }
   }
 }

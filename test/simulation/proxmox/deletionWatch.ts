@@ -16,6 +16,8 @@ export class DeletionWatch {
   private readonly volumes: LastCopyRule;
   private readonly directories: LastCopyRule;
   private followsAdvice = false;
+  /** The VMs that advice has created, and that have never run. */
+  private readonly madeByAdvice = new Set<number>();
 
   constructor(
     private readonly world: World,
@@ -40,7 +42,11 @@ export class DeletionWatch {
       this.volumes.onCopy(path, gone ? undefined : localCopy(volume as V1PersistentVolume), NOW, false),
     );
     hosts.events.subscribe((event) => {
-      const counts = this.followsAdvice || ('by' in event && event.by !== 'hand');
+      // Advice may delete an empty VM that it has made only to move a disk.
+      const isEmptyAid = event.type === 'vm.deleted' && this.madeByAdvice.delete(event.vmid) && !event.disks?.length;
+      const counts = this.followsAdvice ? !isEmptyAid : 'by' in event && event.by !== 'hand';
+      if (event.type === 'vm.created' && this.followsAdvice) this.madeByAdvice.add(event.vmid);
+      if (event.type === 'vm.started') this.madeByAdvice.delete(event.vmid);
       if (event.type === 'vm.deleted') this.checkContents(event, counts);
       this.rule.onEvent(event, counts);
     });

@@ -51,6 +51,20 @@ describe('simulated histories', () => {
     ]);
   });
 
+  it('notice advice that deletes a VM of its own making only if that has a disk (I17)', async () => {
+    const history = await ProxmoxHistory.start({ system: 'ceph', data: 'ceph' });
+    for (const line of [
+      'create 300 --name empty',
+      'create 301 --name full --scsi1 ceph:8',
+      'destroy 300',
+      'destroy 301',
+    ])
+      await history.deletions.advised(() => history.shell(['qm', ...line.split(' ')], 'thor'));
+    assert.deepEqual(history.violations(), [
+      "I17: VM 301 'full' was deleted, although it was made by hand, as the advice said",
+    ]);
+  });
+
   it('notice a program that deletes a voter of etcd without a plan (I17)', async () => {
     const history = await ProxmoxHistory.start({ system: 'ceph', data: 'ceph' });
     await history.shell(['qm', 'stop', '102'], 'thor');

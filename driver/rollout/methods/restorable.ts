@@ -154,7 +154,8 @@ export class Restorable implements ChangeMethod {
     const hasDataDisk = recordedCustody(steps.inputs.node) !== 'none';
     const mayBeOff = left.includes(hasDataDisk ? STEP.LinstorEvacuation : STEP.NodeReady);
     const boots = mayBeOff && (await steps.withoutLease('roll back', startStoppedVm));
-    const due = [...stepsFor('lease', 'drain'), ...(boots ? stepsFor('machine') : left)];
+    // The evacuation may have failed because LINSTOR does not answer. If it has begun, the uncordon ends it.
+    const due = boots ? stepsFor('lease', 'drain', 'machine') : [STEP.HealthGate, STEP.NodeDrain, ...left];
     let recording: Promise<void> | undefined;
     const record = (): Promise<void> => (recording ??= this.recordReturn());
     await steps.join(due, steps.inputs, { whenPassed: record });

@@ -51,7 +51,7 @@ describe('simulated histories', () => {
     ]);
   });
 
-  it('notice advice that deletes a VM of its own making only if that has a disk (I17)', async () => {
+  it('notice advice that deletes a VM which it has made, but only one with a disk (I17)', async () => {
     const history = await ProxmoxHistory.start({ system: 'ceph', data: 'ceph' });
     for (const line of [
       'create 300 --name empty',

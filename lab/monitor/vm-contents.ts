@@ -7,9 +7,7 @@ import type { DeletedVm } from './deletions.js';
  * @returns a sentence for each one that the operator has not named.
  */
 export function unnamedContents(node: string, { snapshots = [], disks = [] }: DeletedVm, consent: Consent): string[] {
-  const dataDisks = disks.filter(
-    ({ copied, slot = '' }) => !copied && !consent.isScratch(slot) && !consent.accepts(`disk:${node}/${slot}`),
-  );
+  const dataDisks = disks.filter(({ copied, slot = '' }) => !copied && !consent.isScratch(slot));
   return [
     ...snapshots.filter((name) => !consent.accepts(`vmSnapshot:${node}/${name}`)).map((name) => `snapshot ${name}`),
     ...dataDisks.map(({ volid }) => `data disk ${volid}`),

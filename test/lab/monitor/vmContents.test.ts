@@ -56,26 +56,25 @@ describe('safety monitor, I9: what goes with a VM', () => {
     ]);
   });
 
-  it('accepts only what the stack file names', async () => {
+  const DISK = 'the VM of w1 was deleted with its data disk';
+
+  it('accepts only the snapshots that the stack file names', async () => {
     for (const name of ['monday', 'tuesday']) await qm(`snapshot 8004 ${name}`);
-    writeStack("prox-ops:rollout: { expendableVolumes: ['vmSnapshot:*/monday', 'disk:w1/scsi1', '*/*'] }");
-    assert.deepEqual(await afterDeletion(), ['the VM of w1 was deleted with its snapshot tuesday']);
+    writeStack("prox-ops:rollout: { expendableVolumes: ['vmSnapshot:*/monday', '*/*'] }");
+    assert.deepEqual(await afterDeletion(), ['the VM of w1 was deleted with its snapshot tuesday', DISK]);
   });
 
-  it('accepts what the run names with --set', async () => {
-    startRun('1', 'rollout.expendableVolumes=shop/cache,disk:w1/scsi1');
-    assert.deepEqual(await afterDeletion(), []);
-  });
-
-  it('does not accept the name of another disk, or that of a stranded one', async () => {
-    startRun('1', 'rollout.expendableVolumes=disk:w1/scsi2,disk:w1');
-    assert.deepEqual(await afterDeletion(), ['the VM of w1 was deleted with its data disk']);
+  it('accepts a snapshot that the run names with --set, but a data disk by no name', async () => {
+    await qm('snapshot 8004 monday');
+    startRun('1', 'rollout.expendableVolumes=vmSnapshot:w1/monday,disk:w1,disk:w1/scsi1');
+    assert.deepEqual(await afterDeletion(), [DISK]);
   });
 
   it('does not accept what an earlier run has named', async () => {
-    startRun('1', 'rollout.expendableVolumes=disk:w1/scsi1');
+    await qm('snapshot 8004 monday');
+    startRun('1', 'rollout.expendableVolumes=vmSnapshot:w1/monday');
     startRun('2');
-    assert.deepEqual(await afterDeletion(), ['the VM of w1 was deleted with its data disk']);
+    assert.deepEqual(await afterDeletion(), ['the VM of w1 was deleted with its snapshot monday', DISK]);
   });
 
   it('accepts a disk that the stack file declares as scratch', async () => {

@@ -26,6 +26,8 @@ export interface NodeInProgress {
   evacuated: boolean;
   /** Diskful replicas of each LINSTOR resource before the first change. */
   places: Record<string, number>;
+  /** The VM that was evacuated had a data disk for LINSTOR. Its next VM may have none. */
+  hadSatellite?: true;
   /** LINSTOR has forgotten its replicas, which were lost with its disk. The join replaces them. */
   replicasLost?: true;
   /** Only in a lease of an earlier release: LINSTOR snapshots that only this node had. */
@@ -124,6 +126,7 @@ const PREFIX = 'prox-ops.io/';
 const PARTS = [
   ['prox-ops.io/snapshots', 'snapshots'],
   ['prox-ops.io/pools', 'pools'],
+  ['prox-ops.io/had-satellite', 'hadSatellite'],
   ['prox-ops.io/replicas-lost', 'replicasLost'],
   ['prox-ops.io/keeps', 'keeps'],
   ['prox-ops.io/data-disk', 'dataDisk'],

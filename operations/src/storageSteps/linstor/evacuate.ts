@@ -82,7 +82,11 @@ async function startEvacuation(step: Step, linstor: Linstor, view: LinstorView, 
   );
   await copySnapshots(step, linstor, view);
   // Recorded before the request: after a crash this proves that the flag is ours.
-  await recordProgress(step, { evacuated: true, places: placeCounts(view.resources) });
+  await recordProgress(step, {
+    evacuated: true,
+    places: placeCounts(view.resources),
+    ...(step.node.satellite && { hadSatellite: true }),
+  });
   await closeToReplicas(step, linstor, node);
   await askToEvacuate(step, linstor);
 }

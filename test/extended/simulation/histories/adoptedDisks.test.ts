@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { keyOf } from '../../../../lab/linstor/model/state.js';
 import { SimulatedStack } from '../../../simulation/engine/stack';
 import { BadDay } from '../../../simulation/histories/badDays/badDay';
 import { edited } from '../../../simulation/histories/edits';
@@ -34,9 +33,6 @@ describe('a data disk that its VM owns', function () {
   function edit(name: keyof typeof EDITS): void {
     const [key, value] = EDITS[name];
     history.text = edited(history.text, [{ key: `nodes.${NODE}${key}`, value }]);
-    // The owner removes the satellite of a node that has no disk any more.
-    const { nodes } = history.site.world.linstor.model.cluster;
-    if (name === 'dataDisk: 0') history.hosts.events.on('vm.deleted', () => void nodes.delete(keyOf(NODE)));
   }
 
   async function succeeds(...args: string[]): Promise<void> {

@@ -35,6 +35,7 @@ const FORBIDDEN_PACKAGES = {
 const FLOORS = {
   'operations/src': [
     ['runtime'],
+    ['migrations'],
     ['talosForm'],
     ['clients'],
     ['cluster', 'manifests', 'scheduler', 'step'],
@@ -50,7 +51,6 @@ const FLOORS = {
     ['lifecycle'],
     ['procedure'],
     ['methods'],
-    ['migrations'],
   ],
   driver: [
     ['run'],
@@ -61,6 +61,7 @@ const FLOORS = {
     ['policyCheck'],
     ['rollout'],
     ['features'],
+    ['migrations'],
     ['cli', 'api'],
   ],
   config: [

@@ -4,6 +4,7 @@ import { teardownLeftBehind } from '@prox-ops/operations/runtime/contract/teardo
 import * as pulumi from '@pulumi/pulumi';
 import { named } from '@prox-ops/operations/runtime/words';
 import { load } from '../config/load';
+import { requestToAdopt } from '../config/migrations/adopted';
 import { withRunChoices } from '../config/run/nodeChoices';
 import { narrowToTargets } from '../config/run/narrowing';
 import { planCluster, type ClusterPlan, type NodePlan } from '../config/plan';
@@ -71,6 +72,9 @@ export class Cluster extends PlannedCluster {
     const { config } = loaded;
     checkArguments(config.cluster.name, name, args, opts);
     const run = runContext();
+    // The driver asks for that itself, after it has finished the nodes of an earlier run.
+    const request = Object.keys(run).length === 0 ? requestToAdopt(config) : undefined;
+    if (request !== undefined) throw new pulumi.RunError(request);
     const plan = withRunChoices(planCluster(config), run);
     const planned = { ...loaded, plan: narrowToTargets(plan, run.onlyNodes), beforeKubernetes: run.beforeKubernetes };
     super(config.cluster.name, planned, opts);

@@ -1,4 +1,5 @@
 import * as proxmox from '@muhlba91/pulumi-proxmoxve';
+import { VERSION_OUTPUTS } from '@prox-ops/operations/migrations/state';
 import type { LifecycleInputs } from '@prox-ops/operations/runtime/contract/contract';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import * as pulumi from '@pulumi/pulumi';
@@ -91,7 +92,7 @@ export class PlannedCluster extends Component<ClusterArgs> {
     this.bootstrap = this.running?.bootstrap ?? this.controlPlane;
     this.kubeconfig = this.usableKubeconfig();
     this.talosconfig = afterResource(this.secrets.talosconfig, this.running?.bootstrap ?? this.first().configured);
-    this.registerOutputs({});
+    this.registerOutputs({ ...VERSION_OUTPUTS });
   }
 
   /**

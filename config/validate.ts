@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { isDeepStrictEqual } from 'node:util';
 import { meantKeys, problemsOf } from './rules/issues';
-import { dropRemovedKeys } from './migrations/removedKeys';
+import { dropRemovedKeys } from '@prox-ops/operations/migrations/stackFile';
 import { NO_PROXMOX, NO_ROLES } from './nodes/metal';
 import { ConfigError, Problem } from './problem';
 import { expandPatches, type ExpandedStackFile } from './reading/expand';
@@ -54,7 +54,8 @@ export function inspectConfig(typed: Raw, directory?: string, options: Options =
   const { decrypted = false, runsSops = decrypted } = options;
   const raw = cleanStack(typed);
   inheritFromRoles(raw);
-  const surprises = [...dropRemovedKeys(raw), ...surprisingDefaults(raw)];
+  const removed = dropRemovedKeys(raw).map(({ at, advice }) => new Problem(at, 'no such key', 'a removed key', advice));
+  const surprises = [...removed, ...surprisingDefaults(raw)];
   const isCopy = addDefaults(raw);
   const patches = expandPatches(raw, directory, runsSops);
   const wasEncrypted = (at: PropertyKey[]): boolean => decrypted || decryptedValues().has(String(valueAt(raw, at)));

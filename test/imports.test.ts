@@ -49,12 +49,12 @@ describe('imports', () => {
     assert.deepEqual(circles, []);
   });
 
-  it('let only the named repairs edit the state', () => {
+  it('let only the named repairs and migrations edit the state', () => {
     const edit = /\b(changeState|changeWholeState|setInState|changeEntries)\(/;
     const editors = [...imports.keys()]
       .filter((file) => file.startsWith('driver/') && !file.endsWith('/stateChange.ts'))
       .filter((file) => edit.test(readFileSync(join(ROOT, file), 'utf8')));
-    assert.deepEqual(new Set(editors.map(dirname)), new Set(['driver/engine/repairs']));
+    assert.deepEqual(new Set(editors.map(dirname)), new Set(['driver/engine/repairs', 'driver/migrations']));
   });
 
   it('let only one function start an update, because it passes the permissions to the steps', () => {
@@ -71,7 +71,8 @@ describe('imports', () => {
     const [table = ''] = section.split('\n\n');
     const listed = [...table.matchAll(/^\| `(\w+)\/`/gm)].map(([, folder]) => folder);
     const folderOf = (file: string): string | undefined => /^operations\/src\/(\w+)\//.exec(file)?.[1];
-    const files = [...imports.keys()].filter(folderOf);
+    // That file is a part of index.ts, which alone imports it.
+    const files = [...imports.keys()].filter((file) => folderOf(file) && !file.endsWith('/storedProviders.ts'));
     assert.deepEqual(new Set(listed), new Set(files.map(folderOf)));
     const rowOf = (file: string): number => listed.indexOf(folderOf(file));
     assert.deepEqual(

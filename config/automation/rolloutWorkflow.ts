@@ -60,17 +60,6 @@ const SETTINGS: Record<string, [key: string, description: string]> = {
   linstorSettleTimeout: ['linstor.settleTimeout', 'Timeout until all replicas are up to date again.'],
 };
 
-/**
- * Whether these are the `--set` of a template from release 0.5.0 or earlier, which passes its own copy of every setting. A
- * later one passes a value only if a person has submitted it.
- */
-export function areStoredSettings(given: readonly string[]): boolean {
-  const keys = Object.values(SETTINGS).map(([key]) => key);
-  const isCopy = (text: string, index: number): boolean =>
-    text.startsWith(`${keys[index]}=`) && !text.endsWith(`=${FROM_STACK_FILE}`);
-  return [2, keys.length].includes(given.length) && given.every(isCopy);
-}
-
 /** Exit codes after which another pod repeats the command: another run holds the lease; handed over (docs/commands.md). */
 const RETRIED = [5, 6];
 

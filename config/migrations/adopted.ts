@@ -1,3 +1,6 @@
+import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { named } from '@prox-ops/operations/runtime/words';
+import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { bootConfiguration } from '../nodes/bootConfiguration';
 import { hasSecureBoot, ownImageOf } from '../nodes/images';
 import { jsonDigest, optionalDevices } from '../nodes/optionalDevices';
@@ -8,8 +11,54 @@ import type { AdoptedTemplate, NodeConfig, Slot, StackConfig, Variant } from '..
 
 /*
  * Up to release 0.8, `adopt` left each VM in the state as it had found it, and listed in `prox-ops:adopted` what no update may
- * change. This file turns these entries into what any node can have. The migrations of the driver end that mode.
+ * change. Such a cluster gets no change until one `adopt` has ended that mode (driver/migrations). Only a node that a run has left
+ * unfinished is finished first, and the entries keep their effect for that.
  */
+
+/** The nodes whose entries `adopt` has to remove. */
+export function awaitingAdoption({ adopted, nodes }: StackConfig): string[] {
+  return Object.entries(adopted.nodes).flatMap(([name, { keep, keepConfiguration }]) =>
+    name in nodes && (keep.length > 0 || keepConfiguration) ? name : [],
+  );
+}
+
+/** Undefined if no node awaits `adopt`. */
+export function requestToAdopt(config: StackConfig): string | undefined {
+  const names = awaitingAdoption(config);
+  if (names.length === 0) return undefined;
+  return (
+    `This cluster gets no changes, because prox-ops 0.8 or earlier has adopted ${named(names)}. ` +
+    `To finish the adoption, which restarts nothing: ${proxOps('adopt')}`
+  );
+}
+
+interface PlannedChange {
+  name: string;
+  action: string;
+  from: string | undefined;
+  to: string;
+}
+
+/**
+ * Why a plan must not run before `adopt`. Undefined if it only finishes nodes, and sends no configuration to a machine that stays.
+ * @param halfReplaced the unfinished nodes whose replacement is in the state.
+ */
+export function obstacleOfAdoption(
+  config: StackConfig,
+  changes: PlannedChange[],
+  { unfinished, halfReplaced }: Record<'unfinished' | 'halfReplaced', string[]>,
+): string | undefined {
+  const request = requestToAdopt(config);
+  if (request === undefined || unfinished.length === 0) return request;
+  const finishes = ({ name, action, from = '', to }: PlannedChange): boolean =>
+    ['finish', 'add', 'remove'].includes(action) ||
+    (action === 'replace' && halfReplaced.includes(name)) ||
+    (action === 'upgrade' && readsNewForm(from) === readsNewForm(to));
+  const own = changes.filter(({ name }) => unfinished.includes(name));
+  if (own.length === changes.length && own.every(finishes)) return undefined;
+  const first = own.every(finishes) ? `To finish that: ${proxOps('roll')}` : `To end that: ${proxOps('abort')}`;
+  return `An earlier run has left ${named(unfinished)} unfinished. ${first}\n${request}`;
+}
 
 /** What a template of an earlier state keeps until it is replaced. */
 export type EarlierTemplate = Omit<AdoptedTemplate, 'image'>;
@@ -56,7 +105,7 @@ export function foundVmName({ adopted }: StackConfig, name: string): string | un
 }
 
 /** The input of a node's machine configuration that has its text. */
-export const CONFIGURATION_TEXT = 'machineConfigurationInput';
+const CONFIGURATION_TEXT = 'machineConfigurationInput';
 
 /** The inputs that the state still has as they were found. A new image must show in the description, as on any VM. */
 export function keptProperties(config: StackConfig, name: string): string[] {
@@ -65,12 +114,6 @@ export function keptProperties(config: StackConfig, name: string): string[] {
   const [was, is] = [entry.image, nodeImage(config, node)].map((image) => image.replace(/@.*/, ''));
   const ofVm = entry.keep.filter((property) => property !== 'description' || was === is);
   return keepsAdoptedConfiguration(config, name) ? [...ofVm, CONFIGURATION_TEXT] : ofVm;
-}
-
-/** Whether the state has this setting of a node as it was found, although the stack file has never described it. */
-export function isUndescribed({ adopted }: StackConfig, name: string, setting: string): boolean {
-  const { keep = [], keepConfiguration, undescribed } = adopted.nodes[name] ?? {};
-  return (keep.length > 0 || keepConfiguration === true) && (undescribed?.includes(setting) ?? true);
 }
 
 /** @param key `a-thor-gpu`: slot, host, variant. */

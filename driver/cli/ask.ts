@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { createInterface, type Interface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
-import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { readSavedBytes, savedTextOf, Unreadable } from '../../config/reading/textFile';
 import { pastedToken } from '../../config/values/secretKeys';
 import { withoutControlCharacters, warn, wrapped } from '../../tools/print';
+import { passphrasesIn } from '../migrations/passphrases';
 import { CommandError, ExitCode, orFail, StoppedBeforeChange } from '../run/exit';
 import { keepOutOfGit, keepRedirectionOutOfGit } from '../run/outOfGit';
 import { callingScript } from '../run/script';
@@ -81,17 +81,10 @@ export function secretFrom(file: string, option: string): string {
   return secretIn(bytesOfSecret(file, option), option);
 }
 
-/** The passphrase of an archive, and what 0.7 and earlier have made of the same file. @throws CommandError without one. */
+/** The passphrases to try for an archive. @throws CommandError without one. */
 export function passphrasesFrom(file: string, option: string): string[] {
   const bytes = bytesOfSecret(file, option);
-  const earlier = pastedToken(bytes.toString().trim());
-  secrets.add(earlier);
-  return [
-    ...new Set([
-      earlier === '' ? secretIn(bytes, option) : earlier,
-      orUndefined(() => secretIn(bytes, option)) ?? earlier,
-    ]),
-  ];
+  return passphrasesIn(bytes, () => secretIn(bytes, option));
 }
 
 const SECRET = 'a file with a secret';

@@ -9,10 +9,9 @@ import type { Project } from '../engine/project/project';
 import { learnSecrets } from '../engine/access/stackSecrets';
 import { reconcile } from '../engine/repairs/reconcile';
 import { refuseStaleState } from '../engine/repairs/staleState';
-import { migrateAdoptedNodes } from '../plan/migrations/adoptedNodes';
 import { startSilences } from '../rollout/silences/start';
 import { ownProcessLabel, newRunId } from '../run/actor';
-import { Blocked, ExitCode, messageOf, notConfirmed } from '../run/exit';
+import { Blocked, ExitCode, notConfirmed } from '../run/exit';
 import { type Interrupts, watchInterrupts } from '../run/interrupts';
 import { keepOutOfGit, keepOwnFolderOutOfGit, keepSnapshotsOutOfGit } from '../run/outOfGit';
 import { type LoggedEvent, RunLog } from '../run/runLog';
@@ -67,9 +66,6 @@ const WITHOUT_SILENCES = ['up', 'destroy', 'rebuild', 'catch-up', 'secrets accep
 /** These store files week after week. What the others store, such as the last snapshot of `destroy`, never expires. */
 const RECURRING = ['up', 'roll'];
 
-/** These plan with the whole stack file, so they update what an earlier release has recorded, before and after their work. */
-const MIGRATING = ['up', 'roll'];
-
 /** Milliseconds to wait at the end of a run for notifications and silences that are still being sent. */
 const NOTIFIER_TIMEOUT = 10_000;
 
@@ -111,9 +107,7 @@ export async function inSession(
         if (gate) await refuseCauses({ stack, log }, gate, invocation.arguments ?? []);
         // The command itself reports a Proxmox that does not answer, and the next run tries again.
         if (!WITHOUT_PROXMOX.includes(command)) await rememberMembers(project).catch(() => undefined);
-        if (MIGRATING.includes(command)) await migrate(stack, session);
         const ending = await act(session);
-        if (MIGRATING.includes(command) && !session.signal.aborted) await migrate(stack, session);
         if (typeof ending === 'number' || !('continues' in ending)) return ending;
         continues = true;
         view.close();
@@ -131,17 +125,6 @@ export async function inSession(
     view.close();
     if (options.json !== true && !continues) say(closingText(log.events, files));
   }
-}
-
-/** The command works without it, and reports whatever has stopped it in its own words. */
-async function migrate(stack: Stack, { log, signal }: RunSession): Promise<void> {
-  if ((await stackConfig(stack).catch(() => undefined)) === undefined) return;
-  await migrateAdoptedNodes(stack, { report: log.reconciled, signal }).catch((error: unknown) =>
-    log.notice(
-      'cluster',
-      `The next run tries again to update what an earlier release has recorded: ${messageOf(error)}`,
-    ),
-  );
 }
 
 /** Before the view starts, which would draw over a warning. */

@@ -1,9 +1,10 @@
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { withoutSystemDisk } from '@prox-ops/operations/diagnosis/facts';
 import { takesEffect, type SettingChange } from '@prox-ops/operations/methods/settings/differences';
-import { changesOn } from '@prox-ops/operations/methods/settings/permanent';
+import { changesOn, isPermanent } from '@prox-ops/operations/methods/settings/permanent';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { awaitingAdoption, keepsAdoptedConfiguration, obstacleOfAdoption } from '../../config/migrations/adopted';
 import { replacementOrder } from '../../config/plan';
 import { keepsVm, OF_SETTINGS } from '../../config/planner/change';
 import { methodOf, differencesNeeding } from '../../config/planner/differences';
@@ -21,10 +22,9 @@ import { findingsOfPlan, isAcceptedLoss } from './drift/inTheWay';
 import type { Sides } from './drift/sides';
 import { refuseInvalid } from './dryRun';
 import { configurationsOf, type NextConfiguration } from './machines/render';
-import { obstaclesOfHeld, withNewVmsForHeld, withoutHeldSettings } from './migrations/heldConfigurations';
 import { plannedNode, releaseInPreview, type PlannedNode, type RollPlan } from './rollPlan';
 import { goneNodes, withDeletedVms, withGoneVm } from './goneNodes';
-import { type RolloutContext, siteIn } from './rolloutContext';
+import { kubernetesIn, type RolloutContext, siteIn } from './rolloutContext';
 import { withAvoidableLosses } from './avoidableLosses';
 import { withDrawbacks } from './successors';
 import { gainsDisk, systemDiskGrowth } from './vmChange';
@@ -67,8 +67,8 @@ export async function readPlan(
   });
   const pending = 'snapshot' in known ? await withAvoidableLosses(stack, differing, known, previewedWith) : differing;
   const { nodes, refused, impossible } = planOf(pending);
-  const obstacles = [...impossible, ...obstaclesOfHeld(known.config, nodes)];
-  if (obstacles.length > 0) throw new Blocked(obstacles.join('\n'));
+  refuseBeforeAdoption(known, nodes);
+  if (impossible.length > 0) throw new Blocked(impossible.join('\n'));
   // A refused node gets no change, but the plan still shows how it differs.
   const due = pending.filter(({ name }) => !refused.some(({ node }) => node === name));
   const remaining = previewed.remaining.filter(({ node }) => !due.some(({ name }) => name === node));
@@ -91,6 +91,17 @@ export async function readPlan(
   };
 }
 
+function refuseBeforeAdoption(known: Known, nodes: PlannedNode[]): void {
+  const { config, state } = known;
+  if (!state.isBuilt()) return;
+  const halfReplaced = state.halfReplacedNodes();
+  const inLease = 'snapshot' in known ? (kubernetesIn(known)?.lease?.inProgress ?? []).map(({ node }) => node) : [];
+  const unjoined = awaitingAdoption(config).filter((name) => state.isUnfinished(name));
+  const unfinished = [...new Set([...inLease, ...halfReplaced, ...unjoined])];
+  const obstacle = obstacleOfAdoption(config, nodes, { unfinished, halfReplaced });
+  if (obstacle !== undefined) throw new Blocked(obstacle);
+}
+
 /** No other node leaves while one is under pressure. So that one comes first in its role, if it gets more room. */
 function curesFirst(pending: PlannedNode[], machines: Comparison | undefined): PlannedNode[] {
   const cured = pending.filter(
@@ -110,7 +121,7 @@ const KUBERNETES_IMAGES = { 'cluster.apiServer.image': 'kube-apiserver', 'machin
 export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Known): Promise<PlannedNode[]> {
   if (!known.state.isBuilt()) return previewed.nodes;
   const render = configurationsOf(stack, known.config, known.state);
-  const settingsOf = withoutHeldSettings(known.config, settingsReader(stack, known, render));
+  const settingsOf = settingsReader(stack, known, render);
   const byNode = [...groupedBy(previewed.changes ?? [], ({ node = '' }) => node)];
   const pending = await fewAtOnce(byNode, async ([name, resources]): Promise<PlannedNode[]> => {
     const sides = known.machines?.sides.get(name);
@@ -138,7 +149,7 @@ export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Kno
     // What the machine has already is only recorded, but a plain update might set it again.
     return planned || hasMethod(due) || hasMethod(followed) ? [followed] : [];
   });
-  const nodes = withNewVmsForHeld(known.config, pending.flat()).sort(replacementOrder);
+  const nodes = pending.flat().sort(replacementOrder);
   return withDrawbacks(nodes, known, (name) => {
     const { options, mismatches = [] } = known.machines?.sides.get(name)?.live ?? {};
     // Another VM has its own findings.
@@ -187,7 +198,9 @@ function settingsReader(
   return async (name, resources) => {
     const node = config.nodes[name];
     const ops = resources.find((one) => one.type === CONFIGURATION_TYPE && isTouched(one))?.ops;
-    if (!node || !ops) return [];
+    // Such a node gets no setting. But its next VM would, and must not get one that the cluster or a volume cannot take.
+    const isKept = keepsAdoptedConfiguration(config, name);
+    if (!node || !ops || (isKept && ops.includes('update'))) return [];
     const own = appliedConfiguration(state, name);
     // A new node must fit the cluster.
     const stored = own ?? appliedConfiguration(state, joined.find(({ role }) => role === node.role)?.name ?? '');
@@ -202,6 +215,7 @@ function settingsReader(
     await refuseInvalid(talos, state, asked, getsNewForm ? await render(name) : next);
     const machine = { ...askedMachine(stack, config, state, name), talos, address, controlPlanes };
     const changes = await changesOn(machine, stored, next).catch(blockIfUnreachable);
-    return own === undefined ? changes.filter(takesEffect('new cluster')) : changes;
+    if (own === undefined) return changes.filter(takesEffect('new cluster'));
+    return isKept ? changes.filter(isPermanent) : changes;
   };
 }

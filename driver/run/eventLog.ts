@@ -1,9 +1,11 @@
-import { withCurrentNames } from '@prox-ops/operations/migrations/events';
+import { EVENT } from '@prox-ops/operations/migrations/events';
+import { migrate, NewerFormat } from '@prox-ops/operations/migrations/format';
+import { isMapping } from '@prox-ops/operations/runtime/values';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { EVENT_VERSION, recordedEvent, runEvent, type LoggedEvent } from './events';
-import { CommandError } from './exit';
+import { recordedEvent, runEvent, type LoggedEvent } from './events';
+import { CommandError, orFail } from './exit';
 import { runsDirectory } from './runLog';
 
 const ENDING = '.jsonl';
@@ -36,14 +38,13 @@ export async function runEvents(project: string, id?: string): Promise<LoggedEve
 
 /**
  * Reads an event log. Skips event types of newer releases, and lines that are incomplete after a crash.
- * @throws CommandError for another version or an invalid event.
+ * @throws CommandError for a newer version or an invalid event.
  */
 export function parseEvents(text: string, name: string): LoggedEvent[] {
   return text.split('\n').flatMap((line, index) => {
-    const value = orUndefined(() => JSON.parse(line, withCurrentNames) as { v?: unknown; type?: unknown } | null);
-    if (typeof value !== 'object' || value === null) return [];
-    if (value.v !== EVENT_VERSION)
-      throw new CommandError(`${name}: expected events of version ${EVENT_VERSION}, found ${String(value.v)}.`);
+    const stored = orUndefined((): unknown => JSON.parse(line));
+    if (!isMapping(stored)) return [];
+    const value = orFail(NewerFormat, () => migrate(EVENT, stored, stored.v).data, `${name}: `);
     if (!TYPES.has(String(value.type))) return [];
     const result = recordedEvent.safeParse(value);
     if (result.success) return [result.data];

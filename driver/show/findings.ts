@@ -1,6 +1,6 @@
 import { mismatchText } from '@prox-ops/operations/runtime/errors';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
-import { counted, named, capitalized } from '@prox-ops/operations/runtime/words';
+import { counted, named } from '@prox-ops/operations/runtime/words';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import type { PreflightEvent } from '../run/publishedFindings';
 import { groupedBy, printable } from '../run/format';
@@ -9,9 +9,9 @@ import type { Cause } from '@prox-ops/operations/diagnosis/cause';
 /** A finding of a plan or of an event log. */
 export type ShownFinding = Omit<Finding, 'code' | 'node' | 'topic'> & { code?: string; node?: string | undefined };
 
-/** The warnings of an event. The log of an earlier release may have only `remedy`, which was a clause. */
+/** The warnings of an event. */
 export function loggedWarnings({ warnings }: PreflightEvent): ShownFinding[] {
-  return warnings.map(({ remedy, advice = capitalized(remedy), ...rest }) => ({ ...rest, next: person(advice) }));
+  return warnings.map(({ remedy, advice = remedy, ...rest }) => ({ ...rest, next: person(advice) }));
 }
 
 /** Each cause once. Findings that differ only in their node become one, whose message names the other nodes. */

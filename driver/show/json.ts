@@ -18,13 +18,13 @@ const OF_CAUSE = [
   'way',
 ] as const;
 const OF_PROBLEM = [
-  ...(['key', 'formerKey', 'node', 'subject', 'text', 'message', 'remedy'] as const),
+  ...(['key', 'node', 'subject', 'text', 'message', 'remedy'] as const),
   ...(['curedBy', 'left', 'occasional', 'recovering', 'retry'] as const),
 ];
 const OF_NODE_IN_PROGRESS = [
   ...(['node', 'step', 'vm', 'wantsNewVm', 'fault', 'undo', 'before', 'served', 'namePaths', 'memberships'] as const),
   ...(['savedBoot', 'installBoot', 'dataDisk', 'keeps', 'held', 'evacuated', 'replicasLost'] as const),
-  ...(['snapshots', 'pools', 'places', 'longhornDisks'] as const),
+  ...(['pools', 'places', 'longhornDisks'] as const),
 ];
 
 /** Its `code` is open, because a later release adds codes. */

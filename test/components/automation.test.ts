@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { areStoredSettings } from '../../config/automation/rolloutWorkflow';
+import { areStoredSettings } from '@prox-ops/operations/migrations/argo';
 import { settingsFrom } from '../../driver/stack/settings';
 import { planCluster, wantsAddOns } from '../../config/plan';
 import { pinnedImage } from '../../config/shapes/pins';

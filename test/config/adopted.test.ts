@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { nodeImage, templateImage } from '../../config/migrations/adopted';
+import { nodeImage, obstacleOfAdoption, requestToAdopt, templateImage } from '../../config/migrations/adopted';
 import { planCluster, type NodePlan } from '../../config/plan';
 import { withRunChoices } from '../../config/run/nodeChoices';
 import type { StackConfig } from '../../config/schema';
@@ -73,5 +73,32 @@ describe('config: a node that an earlier release has adopted', () => {
     otherImage['another release']?.(config);
     config.releases.active = 'a';
     assert.deepEqual(planned(config)?.keeps, ['bios', 'description', CONFIGURATION]);
+  });
+
+  describe('before `adopt`', () => {
+    const change = (action: string, to = 'v1.12.5', name = NODE) => ({ name, action, from: 'v1.12.4', to });
+    const obstacle = (changes: ReturnType<typeof change>[], unfinished = [NODE], halfReplaced: string[] = []) =>
+      obstacleOfAdoption(adopted(), changes, { unfinished, halfReplaced });
+
+    it('gets no plan, also an empty one', () => {
+      assert.match(obstacle([], []) ?? '', /^This cluster gets no changes.* k8s-work-4\..*prox-ops adopt$/);
+    });
+
+    it('is finished if a run has begun it', () => {
+      for (const action of ['finish', 'upgrade']) assert.equal(obstacle([change(action)]), undefined);
+      assert.equal(obstacle([change('replace')], [NODE], [NODE]), undefined);
+      assert.match(obstacle([change('finish'), change('upgrade', 'v1.12.5', 'k8s-work-1')]) ?? '', /prox-ops roll\n/);
+    });
+
+    it('must be aborted if finishing it would send a configuration, or begin a replacement', () => {
+      for (const one of [change('kubernetes'), change('apply'), change('upgrade', 'v1.14.0'), change('replace')])
+        assert.match(obstacle([one]) ?? '', /prox-ops abort\n.*prox-ops adopt$/);
+    });
+
+    it('is not asked for again when only its name is left', () => {
+      const config = adopted();
+      Object.assign(config.adopted.nodes[NODE] ?? {}, { keep: [], keepConfiguration: false });
+      assert.equal(requestToAdopt(config), undefined);
+    });
   });
 });

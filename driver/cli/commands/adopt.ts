@@ -9,7 +9,7 @@ import { mapping, valueAt, type Mapping } from '../../../config/reading/values';
 import { warn, sayResult } from '../../../tools/print';
 import { adopt, Refusal } from '../../features/adopt/adopt';
 import { draftFile, draftText, editedDraft, removeDraft, writeDraft } from '../../features/adopt/draft';
-import { finishAdoption, finishedText, hasHolds, pendingDeviations } from '../../features/adopt/finish';
+import { finishAdoption, finishedText, hasHolds, pendingDeviations } from '../../migrations/finishAdoption';
 import { asText } from '../../features/adopt/liveCluster';
 import { adoptionText, allDifferences } from '../../features/adopt/view';
 import { refuseExistingStack, valuesIn, writeAdoption } from '../../features/adopt/write';

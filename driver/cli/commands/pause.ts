@@ -18,12 +18,9 @@ export async function pauseCommand(options: PauseOptions): Promise<void> {
   await readState(readableStack(project));
   const { reason, clear = false } = options;
   const pause = clear ? undefined : { by: actor().name, at: new Date().toISOString(), reason };
-  const shared = await pauseNote(project).write({ pause });
-  const stays = shared
-    ? `The pause that ${shared.by} began with prox-ops 0.7 or earlier still holds for runs of those releases, and for other projects with a stack ${project.stackName} in this backend. Clear it there, too.\n`
-    : '';
+  await pauseNote(project).write({ pause });
   const text = clear
-    ? `${stays}Rollouts are not paused. The next unattended run continues. To continue now: ${proxOps('roll')}`
+    ? `Rollouts are not paused. The next unattended run continues. To continue now: ${proxOps('roll')}`
     : 'Rollouts are paused. A running one finishes its current nodes and stops, and no unattended one starts.\n' +
       `To see whether it has stopped: ${proxOps('status')}\nTo end the pause: ${proxOps('pause --clear')}`;
   sayResult(options, { paused: !clear, ...pause }, text);

@@ -12,7 +12,6 @@ import type { Status } from '../../run/results';
 import type { ReadableStack } from '../../engine/state/directRead';
 import { readableStack } from '../../engine/project/project';
 import { stackStatus, type StackStatus } from '../../plan/stackStatus';
-import { keptConfigurationFindings } from '../../plan/rules/keptConfiguration';
 import { pauseText, readPause } from '../../rollout/guards/pause';
 import { keptLines } from '../../rollout/common/outcome';
 import { stackConfig } from '../../stack/stackFile';
@@ -130,10 +129,7 @@ export function statusText(status: StackStatus, situation: Situation | undefined
   const table = textTable(['node', 'role', 'state', 'Talos', 'wanted', 'kubelet'], rows);
   const isIdle = !situation && !state.lease?.holder && !causes.some(hidesNodes);
   const next = isIdle && !drifts.every(isManualChange) ? [rollLine(drifts)] : [];
-  const manualChanges = warningLines([
-    ...manualChangeFindings(drifts.filter(({ cause }) => !cause)),
-    ...keptConfigurationFindings(nodes),
-  ]);
+  const manualChanges = warningLines(manualChangeFindings(drifts.filter(({ cause }) => !cause)));
   const rollout = situation ? situationText({ ...situation, causes: [] }) : leaseText(state);
   const kept = isIdle ? keptLines(status.kept) : [];
   return [

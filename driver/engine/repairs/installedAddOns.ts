@@ -4,7 +4,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { messageOf } from '../../run/exit';
 import { splitUrn } from '../../run/urn';
 import { type StateEntry, withKnownDependencies } from '../state/deployment';
-import { readState, RELEASE_TYPE, type StackState } from '../state/state';
+import { readState, RELEASE_TYPE } from '../state/state';
 import { changeEntries } from './repairs';
 
 const GITOPS_TYPE = 'prox-ops:addons:GitOps';
@@ -27,32 +27,8 @@ export async function recordInstalledAddOns(stack: Stack, report: (what: string)
 export function withInstalledAddOns(resources: StateEntry[]): StateEntry[] {
   const gone = new Set(resources.flatMap((entry) => installedBy(entry, resources)));
   const recorded = (entry: StateEntry): StateEntry =>
-    installedBy(entry, resources).length > 0 ? withStatus(entry, 'installed') : entry;
+    installedBy(entry, resources).length > 0 ? asInstalled(entry) : entry;
   return withKnownDependencies(resources.filter((entry) => !gone.has(entry)).map(recorded));
-}
-
-/**
- * Until 0.8.0, the state had no records, but the resources of each installed add-on. The program cannot see those, and takes every
- * add-on of such a state for installed. This corrects that for a build that has not reached an add-on.
- * @returns how many add-ons are due again.
- */
-export function reopenUnfinishedAddOns(state: StackState): number {
-  const resources = state.resources() as StateEntry[];
-  const isChartOfFirstBuild = (entry: StateEntry): boolean =>
-    entry.outputs?.['isSet'] === true && !('status' in entry.outputs) && /-bootstrap-chart-/.test(addOnOf(entry) ?? '');
-  const charts = resources.filter((entry) => isChartOfFirstBuild(entry) && !subjectOf(entry, resources));
-  const tools = resources.filter(
-    (entry) =>
-      entry.type === GITOPS_TYPE &&
-      !resources.some((record) => subjectOf(record, resources) === entry) &&
-      !hasSource(childrenOf(entry, resources)),
-  );
-  if (charts.length + tools.length === 0) return 0;
-  // A GitOps tool is due when its component is new.
-  const gone = tools.flatMap((tool) => [tool, ...childrenOf(tool, resources)]);
-  const left = resources.filter((entry) => !gone.includes(entry));
-  state.replaceEntries(left.map((entry) => (charts.includes(entry) ? withStatus(entry, 'due') : entry)));
-  return charts.length + tools.length;
 }
 
 /** The resources of an add-on whose record is due, if all of them were created. Empty for any other entry. */
@@ -90,6 +66,7 @@ function hasSource(parts: StateEntry[]): boolean {
   return parts.some(({ urn }) => urn.endsWith('-source'));
 }
 
-function withStatus(record: StateEntry, status: 'due' | 'installed'): StateEntry {
+function asInstalled(record: StateEntry): StateEntry {
+  const status = 'installed';
   return { ...record, inputs: { ...record.inputs, status }, outputs: { ...record.outputs, status } };
 }

@@ -18,14 +18,12 @@ import { withTokenSince } from './credentials';
 import { withToken } from './restored';
 import { settleDiskCopies } from './diskCopies';
 import { forgetLostHosts, noteDeletedVms } from './goneVms';
-import { reopenUnfinishedAddOns } from './installedAddOns';
 import { followMovedDisks } from './movedDisks';
 import { followMovedVms, followOldTemplates } from './movedVms';
 import { type ProxmoxVms, readVms, refuseOtherProxmox } from './otherProxmox';
 import { forgetPromisedVolumes } from './ownedDisks';
 import { armGuards } from './guards';
 import { restoreRefreshedVms } from './refreshedVms';
-import { tieConfigurationsToVms } from './restoredNodes';
 import { followEndpoint } from './endpoint';
 
 interface ReconcileOptions {
@@ -43,7 +41,7 @@ type Report = (what: string) => void;
 interface Context {
   stack: Stack;
   exported: Deployment;
-  /** A view of `exported`, or a copy if that has the types of an earlier release. */
+  /** A view of `exported`. */
   state: StackState;
   /** Undefined if Proxmox was not read. */
   found: ProxmoxVms | undefined;
@@ -64,10 +62,6 @@ const OF_PLACES: Correction[] = [
   {
     make: ({ exported, found }) => found && followEndpoint(exported.deployment.resources ?? [], found.proxmox.endpoint),
     says: () => 'another endpoint of Proxmox is recorded in the state',
-  },
-  {
-    make: ({ exported }) => tieConfigurationsToVms(exported.deployment.resources ?? []),
-    says: (count) => `corrected ${counted(count, 'machine configuration')} in the state, so that a new VM gets its own`,
   },
   { make: ({ exported, report }) => restoreRefreshedVms(exported, report) },
   {
@@ -90,21 +84,8 @@ const OF_PLACES: Correction[] = [
 /** In their order. */
 const CORRECTIONS: Correction[] = [
   {
-    make: ({ state }) => state.spareUnreferencedDisks(),
-    says: (count) =>
-      `corrected ${counted(count, 'VM')} in the state, so that deleting a VM keeps disks that it does not use`,
-  },
-  {
-    make: ({ state }) => state.hadEarlierTypes,
-    says: () => 'updated names in the state that an earlier release had written',
-  },
-  {
     make: ({ state }) => state.forgetFailedCni(),
     says: () => 'the installation of a Helm chart failed before: the next update repeats it',
-  },
-  {
-    make: ({ state }) => reopenUnfinishedAddOns(state),
-    says: (count) => `the next update installs ${counted(count, 'add-on')} that an earlier release has not reached`,
   },
   {
     make: ({ state, found, report }) =>

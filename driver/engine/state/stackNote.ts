@@ -1,3 +1,4 @@
+import { placesOfNote } from '@prox-ops/operations/migrations/notes';
 import { join } from 'node:path';
 import type { z } from 'zod';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
@@ -15,8 +16,6 @@ import { OWN_FOLDER } from '../../../config/run/ownFolder';
 export class StackNote<T> {
   private readonly files: BackendFiles | undefined;
   private readonly path: string;
-  /** Where 0.7 and earlier write it, for all projects of the backend that have a stack with this name. */
-  private readonly sharedPath: string;
 
   /** @param mayBeLocal it guards nothing, so this machine keeps it instead of a tag. */
   constructor(
@@ -31,18 +30,16 @@ export class StackNote<T> {
     this.files = location && filesAt(location);
     // An alarm may be about a missing Pulumi.yaml. Most projects have the name that `init` gives them.
     this.path = `.pulumi/prox-ops/${projectName(directory) ?? 'prox-ops'}/${stackName}/${name}.json`;
-    this.sharedPath = `.pulumi/prox-ops/${stackName}/${name}.json`;
   }
 
-  /** The project's own note, or else that of an earlier release. Undefined if it is missing or invalid. */
+  /** Undefined if it is missing or invalid. */
   async read(): Promise<T | undefined> {
-    const text = await (this.files?.read(this.path) ?? (await inTags()).readFromTags(this.project, this.name));
-    return text === undefined ? this.readShared() : this.parsed(text);
-  }
-
-  /** The note of an earlier release. It may be that of another project, so it is never changed. */
-  async readShared(): Promise<T | undefined> {
-    return this.parsed(await this.files?.read(this.sharedPath));
+    if (!this.files) return this.parsed(await (await inTags()).readFromTags(this.project, this.name));
+    for (const path of placesOfNote(this.path)) {
+      const text = await this.files.read(path);
+      if (text !== undefined) return this.parsed(text);
+    }
+    return undefined;
   }
 
   async write(value: T): Promise<void> {

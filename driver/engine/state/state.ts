@@ -10,7 +10,7 @@ import { type ReadableStack } from './directRead';
 import { groupedBy } from '../../run/format';
 import { nodeOfResource, siblingUrn, splitUrn } from '../../run/urn';
 import { ExitCode } from '../../run/exit';
-import { spareUnreferencedDisks, withCurrentTypes } from '@prox-ops/operations/migrations/state';
+import { migrateState } from '@prox-ops/operations/migrations/state';
 import { unreadableState } from './unreadableState';
 import { backendPorts } from '../access/ports';
 import { metalIn } from '../pulumi/changes';
@@ -64,15 +64,13 @@ interface RawDeployment {
 /** The cluster's part of the stack's state. Only `wholeStack` and `withoutPending` have the resources of the user. */
 export class StackState {
   private readonly exported: { version: number; deployment: RawDeployment };
-  /** The state was written by an earlier version, and has its types. */
-  readonly hadEarlierTypes: boolean;
   /** A plan asks for each node many times. Without this index, its time would grow with the square of the cluster's size. */
   private byNode: Map<string, RawResource[]> | undefined;
   private ofCluster: RawResource[] | undefined;
 
+  /** @throws NewerFormat */
   constructor(written: { version: number; deployment: RawDeployment }) {
-    this.exported = withCurrentTypes(written);
-    this.hadEarlierTypes = this.exported !== written;
+    this.exported = migrateState(written).state;
   }
 
   resources(): StateResource[] {
@@ -149,6 +147,12 @@ export class StackState {
     const deleted = this.resources().filter((resource) => resource.pendingReplacement === true);
     const names = deleted.map((resource) => nodeOfResource(resource.urn, resource.parent));
     return [...new Set(names.filter((name) => name !== undefined))];
+  }
+
+  /** Whether a run has begun to add or replace the node, and has not finished. */
+  isUnfinished(node: string): boolean {
+    const own = this.ofNode(node);
+    return own.some(({ pendingReplacement }) => pendingReplacement) || (own.length > 0 && !this.releaseOf(node));
   }
 
   /** False after a replacement has deleted the node's VM. A machine without a VM always counts as there. */
@@ -300,11 +304,6 @@ export class StackState {
     const resource = this.entries().find((candidate) => candidate.urn === urn);
     for (const properties of [resource?.inputs, resource?.outputs] as { clone?: { vmId?: number } }[])
       if (properties?.clone) properties.clone.vmId = template;
-  }
-
-  /** Migrates the options with which VMs are deleted. @returns how many VMs were corrected. */
-  spareUnreferencedDisks(): number {
-    return spareUnreferencedDisks(this.entries().filter(({ type }) => type === VM_TYPE));
   }
 
   /** The state without pending operations. */

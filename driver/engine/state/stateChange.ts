@@ -1,4 +1,7 @@
+import { NewerFormat } from '@prox-ops/operations/migrations/format';
+import { migrateState } from '@prox-ops/operations/migrations/state';
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
+import { orFail } from '../../run/exit';
 import { splitUrn } from '../../run/urn';
 import { type ReadableStack, stateWithoutCli } from './directRead';
 import { waitForStackLock } from '../pulumi/engine';
@@ -11,7 +14,8 @@ import { clusterPart, isUsersEntry, pendingIn, withUsersEntries, withUsersPart }
 export type { StateEditOptions };
 
 /**
- * Edits the cluster's part of the stack's state, on every backend. `change` does not see the user's resources, and they stay.
+ * Edits the cluster's part of the stack's state, on every backend. `change` does not see the user's resources, and they stay. It gets
+ * today's form, and the same write stores that.
  * @throws CommandError when another run holds the lock or has changed the state, or the state cannot be read.
  */
 export function changeState(stack: Stack, options: StateEditOptions, change: StateEdit): Promise<void> {
@@ -24,9 +28,13 @@ export function changeState(stack: Stack, options: StateEditOptions, change: Sta
 /** Like `changeState`, for an edit that must see the user's resources. */
 export async function changeWholeState(stack: Stack, options: StateEditOptions, change: StateEdit): Promise<void> {
   const store = await freeStore(stack, options);
-  await store.edit(async (whole: Deployment) => {
+  await store.edit(async (stored: Deployment) => {
+    const { state: whole, done } = orFail(NewerFormat, () => migrateState(stored));
     const interrupted = pendingIn(whole).filter(({ type, resource }) => type === 'creating' && isUsersEntry(resource));
-    const changed = await change(whole);
+    // A write drops the pending operations, so the migration alone is no reason for one while there are any.
+    const migrated = done.length > 0 && pendingIn(whole).length === 0 ? whole : undefined;
+    const changed = (await change(whole)) ?? migrated;
+    for (const what of changed ? done : []) options.report(what);
     // The CLI writes no pending operations.
     for (const { resource } of changed ? interrupted : [])
       options.report(

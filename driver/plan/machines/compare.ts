@@ -3,7 +3,6 @@ import type { NodeEdit } from '@prox-ops/operations/preflight/rules/pods/placeme
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import type { VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
-import { keepsAdoptedConfiguration, isUndescribed } from '../../../config/migrations/adopted';
 import type { NodePlan } from '../../../config/plan';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
@@ -60,18 +59,9 @@ export function compareMachine(
   const applied = appliedVm(state, node.name);
   const options = gets === 'vm' && applied ? live.options : undefined;
   const macs = options ? macsOf(options) : node.nics.map(({ mac }) => mac.toLowerCase());
-  const { configuration, image, nodeEdit } = compareTalos(sources, node, next, live, macs);
+  const talos = compareTalos(sources, node, next, live, macs);
   const vm = options ? compareVm(config, node, options, applied) : [];
-  const corrected = (differences: OptionDifference[]): OptionDifference[] =>
-    differences.map((one) => (isUndescribed(config, node.name, one.setting) ? { ...one, isIntended: false } : one));
-  // Only the next VM of such a node gets another configuration.
-  const keepsConfiguration = gets !== 'vm' && keepsAdoptedConfiguration(config, node.name);
-  return {
-    vm: corrected(vm),
-    configuration: keepsConfiguration ? [] : corrected(configuration),
-    image: corrected(image),
-    ...(nodeEdit && !keepsConfiguration && { nodeEdit }),
-  };
+  return { vm, ...talos };
 }
 
 /** A VM attaches a data disk by its path, so the options of the VM do not show a new size. */

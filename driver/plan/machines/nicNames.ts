@@ -13,7 +13,6 @@ import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { subjectOn } from '@prox-ops/operations/workloads/accepted';
 import semver from 'semver';
-import { keepsAdoptedConfiguration } from '../../../config/migrations/adopted';
 import { patchesOf } from '../../../config/nodes/bootConfiguration';
 import { hasPredictableNames, isPredictableName, namesNic, PREDICTABLE_NAMES } from '../../../config/values/nicNames';
 import type { NodePlan } from '../../../config/plan';
@@ -67,7 +66,7 @@ export async function renamedNics(sources: NicSources, planned: NodePlan, change
   );
   if (typeof gone === 'string') return unanswered(sources, node.name, 'whether a NIC would lose its name', gone);
   if (gone.size === 0) return [];
-  const texts = await textsOf(sources, node, change);
+  const texts = await textsOf(sources, node);
   return [...gone].flatMap(([name, { because, toKeep }]): Finding[] => {
     const users = listed([...texts].filter(([, text]) => namesNic(text, name)).map(([user]) => user));
     if (users === '') return [];
@@ -168,13 +167,10 @@ function otherPlace({ name: node, nics, vm }: NodePlan, live: VmOptions, name: s
 }
 
 /** What may name a NIC, by its description. */
-async function textsOf(sources: NicSources, node: NodePlan, { image }: NicChange): Promise<Map<string, string>> {
+async function textsOf(sources: NicSources, node: NodePlan): Promise<Map<string, string>> {
   const path = '/apis/k8s.cni.cncf.io/v1/network-attachment-definitions';
   const attachments = await listIfAllowed<KubeObject<{ config?: string }>>(await sources.kubernetes(), path);
   const texts = new Map([['its patches', JSON.stringify(patchesOf(sources.config, node))]]);
-  // Such a machine boots the new Talos with the configuration that it has.
-  if (image !== 'disk' && keepsAdoptedConfiguration(sources.config, node.name))
-    texts.set('its current machine configuration', await sources.talos.machineConfiguration(node.address));
   for (const one of attachments)
     texts.set(`the NetworkAttachmentDefinition ${namespacedName(one)}`, one.spec?.config ?? '');
   return texts;

@@ -12,7 +12,6 @@ import type { NodeChange } from '@prox-ops/operations/preflight/request';
 import type { PreflightRule } from '@prox-ops/operations/preflight/rule';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { connectKubernetes, proxmoxToken } from '../../engine/access/access';
 import { readState } from '../../engine/state/state';
@@ -27,7 +26,6 @@ import { etcdPathFindings } from './etcdPath';
 import { failedReleaseFindings } from './failedReleases';
 import { failureFindings } from './failures';
 import { hostFindingsOfDrain, hostFindingsOfRun } from './hosts';
-import { keptConfigurationFindings } from './keptConfiguration';
 import { kubeletRestarts } from './kubeletRestarts';
 import { leftDiskFindings } from './leftDisks';
 import { planPorts } from '../ports';
@@ -92,7 +90,6 @@ export const RULES: DriverRule[] = [
     find: async (input) => [
       ...(await failureFindings(input.stack, input, input.nodes)),
       ...kubeletRestarts(input.plan, input.live?.pods),
-      ...keptConfigurationFindings(planCluster(input.config).nodes),
     ],
     beforePreview: {
       commands: ['up', 'rebuild'],

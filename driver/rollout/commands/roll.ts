@@ -1,6 +1,7 @@
 import { blocks } from '@prox-ops/operations/diagnosis/gates';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { parseKustomizations } from '../../../config/values/kustomizations';
+import { awaitingAdoption, requestToAdopt } from '../../../config/migrations/adopted';
 import { planCluster } from '../../../config/plan';
 import { heldNodes } from '../../../config/releases/held';
 import { connectKubernetes } from '../../engine/access/access';
@@ -84,6 +85,7 @@ type Ending = Promise<Result | undefined>;
 /** The first stage that returns a result is the last one. If none does, `rollOut` follows. */
 const STAGES = [
   revertFirst,
+  finishBeforeAdoption,
   keepRequests,
   chooseMethods,
   endIfDone,
@@ -204,6 +206,18 @@ async function revertFirst({ options, context }: Planning): Ending {
     await cleanUpAfterCrash(options, config);
   }
   return planAndRun(options);
+}
+
+/** Without an unfinished node, `readPlan` refuses. */
+async function finishBeforeAdoption({ options, context: { config, state }, inProgress }: Planning): Ending {
+  const request = requestToAdopt(config);
+  if (request === undefined || options.isPart) return undefined;
+  const unjoined = awaitingAdoption(config).filter((name) => state.isUnfinished(name));
+  const unfinished = [...new Set([...inProgress, ...unjoined])];
+  if (unfinished.length === 0) return undefined;
+  const nodes = unfinished.filter((name) => state.ofNode(name).length > 0 && (options.nodes?.includes(name) ?? true));
+  const finished = await planAndRun({ ...options, nodes, isPart: true });
+  return finished.exitCode === ExitCode.ok ? stopped(ExitCode.blocked, request) : finished;
 }
 
 /** A new plan has the VMs that an interrupted `roll --replace` has asked for. */

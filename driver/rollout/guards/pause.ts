@@ -6,36 +6,16 @@ import { StackNote } from '../../engine/state/stackNote';
 const shape = z.object({
   /** Absent if rollouts are not paused. */
   pause: z.object({ by: z.string(), at: z.string(), reason: z.string().optional() }).optional(),
-  /** When the pause of an earlier release began that this project has ended or replaced. */
-  ended: z.string().optional(),
 });
 export type Pause = NonNullable<z.infer<typeof shape>['pause']>;
 
-interface PauseNote {
-  read: () => Promise<Pause | undefined>;
-  /** @returns the pause of an earlier release. It stays for other projects, and for runs of that release. */
-  write: (note: { pause?: Pause | undefined }) => Promise<Pause | undefined>;
-}
-
 /** It is next to the state, so it reaches a run on any machine, and needs neither the stack's lock nor the cluster. */
-export function pauseNote(project: Project): PauseNote {
-  const note = new StackNote(project, 'pause', shape);
-  return {
-    // A colleague may still pause with an earlier release, after this project has got its own note.
-    read: async () => {
-      const [own, shared] = await Promise.all([note.read(), note.readShared()]);
-      return own?.pause ?? (shared?.pause?.at === own?.ended ? undefined : shared?.pause);
-    },
-    write: async ({ pause }) => {
-      const shared = (await note.readShared())?.pause;
-      await note.write({ pause, ended: shared?.at });
-      return shared;
-    },
-  };
+export function pauseNote(project: Project): StackNote<z.infer<typeof shape>> {
+  return new StackNote(project, 'pause', shape);
 }
 
 export async function readPause(project: Project): Promise<Pause | undefined> {
-  return pauseNote(project).read();
+  return (await pauseNote(project).read())?.pause;
 }
 
 export function pauseText({ by, at, reason }: Pause): string {

@@ -62,9 +62,9 @@ async function uncheckedDisks(kubernetes: Kubernetes, counts: (node: string) => 
 function problemsOf(volume: UsedVolume): Symptom[] {
   const { name, robustness, state, missing } = volume;
   // A volume that was only being attached before the change has no excuse for a missing replica afterwards.
-  const first = robustness === 'unknown' && missing <= 0 ? { key: `${name} unknown`, formerKey: name } : { key: name };
+  const first = robustness === 'unknown' && missing <= 0 ? `${name} unknown` : name;
   return Array.from({ length: Math.max(1, missing) }, (_, index) => ({
-    ...(index === 0 ? first : { key: `${name} lacks ${index + 1}` }),
+    key: index === 0 ? first : `${name} lacks ${index + 1}`,
     text: `Longhorn volume ${name} is ${state}${index === 0 ? '' : ` and lacks ${index + 1} replicas`}`,
     message: `The Longhorn volume ${name} is ${state}${missing > 1 ? `, and lacks ${missing} replicas` : ''}.`,
     ...(robustness === 'degraded' && { recovering: true, left: leftToRebuild([volume]) }),

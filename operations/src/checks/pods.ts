@@ -36,7 +36,7 @@ function podsCheckWith(problemsOf: (pod: Pod, now: number) => Trouble[]): Check 
       const now = ctx.clock.now();
       const problems = pods.flatMap((pod) =>
         problemsOf(pod, now).map((found): Symptom => ({
-          ...keysOf(pod),
+          key: keyOf(pod),
           ...found,
           ...faultOf(pod),
           ...excusesOf(pod),
@@ -87,14 +87,11 @@ function earlySigns(pod: Pod, now: number): Trouble[] {
   return holds(pod, 'Ready') ? [] : trouble(pod, 'not Ready', 'is not Ready');
 }
 
-/** A workload that was broken before may get another ReplicaSet meanwhile. */
-function keysOf(pod: Pod): Pick<Symptom, 'key' | 'formerKey'> {
-  const workload = workloadOf(pod);
-  return /^(Deployment|Rollout) /.test(workload) ? { key: workload, formerKey: keyOf(pod) } : { key: keyOf(pod) };
-}
-
 /** A recreated pod has another name, but the same owner. A DaemonSet has one pod per node. */
 function keyOf(pod: Pod): string {
+  const workload = workloadOf(pod);
+  // A workload that was broken before may get another ReplicaSet meanwhile.
+  if (/^(Deployment|Rollout) /.test(workload)) return workload;
   const { metadata, spec } = pod;
   const owner = podController(pod) ?? metadata.ownerReferences?.[0];
   const where = owner?.kind === 'DaemonSet' ? ` on ${spec?.nodeName ?? 'no node'}` : '';

@@ -32,8 +32,7 @@ export function withoutKnown(check: Check, result: CheckResult, baseline: Baseli
   const fresh: Symptom[] = [];
   const known: Symptom[] = [];
   for (const problem of result.problems) {
-    const former = nameOf(check, problem.formerKey ?? problem.key);
-    const name = former in baseline ? former : nameOf(check, problem.key);
+    const name = nameOf(check, problem.key);
     const count = left[name] ?? 0;
     left[name] = count - 1;
     (count > 0 ? known : fresh).push(problem);

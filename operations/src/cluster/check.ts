@@ -43,8 +43,6 @@ export interface WritingProbe {
 export interface Symptom {
   /** Identifies the problem, even if a pod is recreated with another name or the text changes. */
   key: string;
-  /** Its key in a baseline that an earlier release has stored. */
-  formerKey?: string;
   text: string;
   /** The problem as a sentence. Absent: `text` is one. */
   message?: string;

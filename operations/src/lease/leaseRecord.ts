@@ -10,6 +10,7 @@ import type { SeenDisk } from '../storage/dataDisk.js';
 import type { DeletedDisks } from '../storage/longhorn/objects.js';
 import type { EarlierNode } from '../workloads/earlierNodes.js';
 import type { ServedByNode } from '../workloads/served.js';
+import { LEASE, migrateLease } from '../migrations/lease.js';
 import { orUndefined } from '../runtime/errors.js';
 
 /** A holder that does not renew for this long counts as gone, measured by the observer's clock. */
@@ -30,8 +31,6 @@ export interface NodeInProgress {
   hadSatellite?: true;
   /** LINSTOR has forgotten its replicas, which were lost with its disk. The join replaces them. */
   replicasLost?: true;
-  /** Only in a lease of an earlier release: LINSTOR snapshots that only this node had. */
-  snapshots?: string[];
   /** LINSTOR storage pools whose empty entry was deleted. They must exist again before the join is complete. */
   pools?: string[];
   /** Storage systems whose copies on the node stay on its data disk. Absent: not decided, or the disk is not kept. */
@@ -45,11 +44,11 @@ export interface NodeInProgress {
   longhornDisks?: DeletedDisks;
   /** Failures from before the replacement, which its health checks ignore. */
   before?: Baseline;
-  /** What must be back before the lease is released. Absent in a lease of an earlier release. */
+  /** What must be back before the lease is released. */
   served?: ServedByNode;
-  /** What a person has set on the Node with this UID. Absent: nothing, or a lease of an earlier release. */
+  /** What a person has set on the Node with this UID. Absent: nothing. */
   manual?: ManualMetadata & { uid: string };
-  /** How its pods resolved outside names before the change. Absent in a lease of an earlier release. */
+  /** How its pods resolved outside names before the change. */
   namePaths?: NamePath[];
   /** Pool, HA and replication settings of its VM in Proxmox, to restore on the next VM with the same id. */
   memberships?: Memberships;
@@ -124,7 +123,6 @@ const PREFIX = 'prox-ops.io/';
 
 /** Parts of `NodeInProgress` that are annotations with JSON, with the key of the annotation. */
 const PARTS = [
-  ['prox-ops.io/snapshots', 'snapshots'],
   ['prox-ops.io/pools', 'pools'],
   ['prox-ops.io/had-satellite', 'hadSatellite'],
   ['prox-ops.io/replicas-lost', 'replicasLost'],
@@ -184,6 +182,7 @@ export async function readLeaseRecord(
   return lease && fromLease(lease);
 }
 
+/** @throws NewerFormat */
 export function fromLease({ spec = {}, metadata }: Lease): RolloutLease {
   const { annotations = {} } = metadata;
   const process = parse<Holder>(annotations['prox-ops.io/process']);
@@ -200,7 +199,7 @@ export function fromLease({ spec = {}, metadata }: Lease): RolloutLease {
     seconds: spec.leaseDurationSeconds ?? LEASE_SECONDS,
     transitions: spec.leaseTransitions ?? 0,
     ...(process && { process }),
-    inProgress: first ? [first, ...others] : [],
+    inProgress: migrateLease(first ? [first, ...others] : [], annotations['prox-ops.io/version']),
     ...(batch && { batch }),
     ...(host && { host }),
     ...(earlier && { earlier }),
@@ -250,10 +249,11 @@ export function toLease(record: RolloutLease, namespace: string, base?: Lease): 
   };
 }
 
-/** The first node has its own annotations. `mates` is the earlier name of the others: existing leases have it. */
+/** The first node has its own annotations. `mates` has the others. */
 function annotationsOf({ run, process, inProgress, batch, host, earlier = [] }: RolloutLease): Record<string, string> {
   const [first, ...others] = inProgress;
   const values: Record<string, string> = {
+    'prox-ops.io/version': String(LEASE.version),
     ...(run && { 'prox-ops.io/run': run }),
     ...(process && { 'prox-ops.io/process': JSON.stringify(process) }),
     ...(first && {

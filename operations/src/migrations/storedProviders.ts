@@ -1,3 +1,4 @@
+/* eslint-disable prox-ops/floors -- a part of index.ts, which alone imports it */
 import type { LifecycleInputs, LifecycleStep } from '../runtime/contract/contract.js';
 import { lifecycleProvider } from '../lifecycle/providers.js';
 import { leave as leaveStep } from '../lifecycle/steps.js';

@@ -17,8 +17,8 @@ export interface AskedCluster {
   leaseNamespace: string;
 }
 
-/** Last phases of a drained node whose VM was about to be recreated, or has been. Earlier versions wrote the step. */
-const AROUND_THE_VM: string[] = [entryOf(STEP.NodeReady).leaving, entryOf(STEP.NodeReady).joining, STEP.NodeReady];
+/** Last phases of a drained node whose VM was about to be recreated, or has been. */
+const AROUND_THE_VM: string[] = [entryOf(STEP.NodeReady).leaving, entryOf(STEP.NodeReady).joining];
 
 /**
  * What Kubernetes, etcd and LINSTOR know of the node in a VM. Undefined: nothing. Never throws.

@@ -9,7 +9,6 @@ import { manualChangeFindings } from '../../../driver/plan/drift/findings';
 import { readLive } from '../../../driver/plan/drift/readLive';
 import type { ObservedNode, Readers, Sides } from '../../../driver/plan/drift/sides';
 import { nextVm, vmHardware } from '../../../config/machines/vmHardware';
-import { keptConfigurationFindings } from '../../../driver/plan/rules/keptConfiguration';
 import { keptProperties, nodeImage } from '../../../config/migrations/adopted';
 import { withValueAt } from '../../../config/reading/values';
 import { production } from '../../support/stack-files';
@@ -90,15 +89,6 @@ describe('how a node differs from the stack file', () => {
     const kept = edits.reduce((all, { key, value }) => withValueAt(all, key.split('.'), value) as never, adopted);
     assert.equal(kept.nodes[name]?.host, other);
     assert.deepEqual(keptProperties(kept, name), ['description', 'machineConfigurationInput']);
-  });
-
-  it('says that edits do not reach the nodes that keep their adopted configuration', () => {
-    const nodes = [
-      { name: 'a', keeps: ['machineConfigurationInput'] },
-      { name: 'b', keeps: ['bios'] },
-    ];
-    assert.match(keptConfigurationFindings(nodes)[0]?.message ?? '', /do not reach a, because/);
-    assert.deepEqual(keptConfigurationFindings(nodes.slice(1)), []);
   });
 
   it('says that only the record lacks a setting which the machine has already', () => {

@@ -5,7 +5,6 @@ import { lostSettingFindings } from '@prox-ops/operations/preflight/rules/proxmo
 import { liveOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { stringify } from 'yaml';
 import { planCluster, type NodePlan } from '../../../config/plan';
-import type { StackConfig } from '../../../config/schema';
 import { cloudInitOf } from '../../../config/machines/cloudInit';
 import { vmHardware } from '../../../config/machines/vmHardware';
 import { CONFIGURATION_TYPE, NODE_READY_TYPE, VM_TYPE } from '../../../driver/engine/state/state';
@@ -24,7 +23,6 @@ interface Case {
   /** The node in the stack file, at the last update and now. */
   was?: Partial<NodePlan>;
   is?: Partial<NodePlan>;
-  adopted?: { undescribed?: string[] };
   accept?: string[];
   extension?: string;
   gets?: Renewal;
@@ -65,19 +63,11 @@ async function plan({
   next = applied,
   was,
   is,
-  adopted,
   accept = [],
   extension,
   gets = 'vm',
 }: Case) {
-  const entry = { image: '', keep: [], keepConfiguration: true, ...adopted };
-  const config: StackConfig = adopted
-    ? {
-        ...stack,
-        nodes: { ...stack.nodes, c1: stack.nodes['k8s-ctrl-1']! },
-        adopted: { templates: {}, nodes: { c1: entry } },
-      }
-    : stack;
+  const config = stack;
   const before = { ...NODE, ...was };
   const inputs = {
     [VM_TYPE]: {
@@ -123,10 +113,9 @@ describe('plan: the live machine and the next one', () => {
     assert.deepEqual((await plan({ vm: { scsi5: 'fast:vm-9999-pvc-1,size=10G' } })).changed, []);
   });
 
-  it('names no change of a configuration that an adopted machine keeps through its upgrade', async () => {
+  it('names a change of the configuration for an upgrade in place', async () => {
     const upgrade: Case = { gets: 'image', next: { sysctls: { 'vm.swappiness': '1' } } };
     assert.deepEqual((await plan(upgrade)).changed, ['machine.sysctls.vm.swappiness']);
-    assert.deepEqual((await plan({ ...upgrade, adopted: {} })).changed, []);
   });
 
   const BY_HAND: [Record<string, string>, string, string][] = [
@@ -193,14 +182,6 @@ describe('plan: the live machine and the next one', () => {
     });
     const { changed, blocked } = await plan({ applied: images('v1.34.1'), live: images('v1.34.2') });
     assert.deepEqual([changed.length, blocked], [2, []]);
-  });
-
-  it('blocks on an adopted node for what the stack file has never described', async () => {
-    const found = { applied: { sysctls: { a: '1', b: '2' } }, next: {} };
-    assert.deepEqual((await plan({ ...found, adopted: { undescribed: ['machine.sysctls.b'] } })).blocked, [
-      'machine.sysctls.b',
-    ]);
-    assert.deepEqual((await plan({ ...found, adopted: {} })).blocked, ['machine.sysctls.a', 'machine.sysctls.b']);
   });
 
   it('compares the configuration of the last update if the machine does not answer', async () => {

@@ -233,6 +233,7 @@ describe('what a node served (I10)', () => {
     revision('pod-template-hash', 'a', backOff);
     await begin();
     assert.ok(noted('before'));
+    delete world.lease()!.metadata.annotations['prox-ops.io/version'];
     world.lease()!.metadata.annotations['prox-ops.io/before'] = '{"pods default ReplicaSet/wiki-a":1}';
     await finishes();
   });

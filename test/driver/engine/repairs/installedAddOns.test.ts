@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { StateEntry } from '../../../../driver/engine/state/deployment';
-import { reopenUnfinishedAddOns, withInstalledAddOns } from '../../../../driver/engine/repairs/installedAddOns';
+import { withInstalledAddOns } from '../../../../driver/engine/repairs/installedAddOns';
 import { RELEASE_TYPE, StackState } from '../../../../driver/engine/state/state';
 
 const MARK = 'pulumi-nodejs:dynamic/prox-ops:Mark';
@@ -46,25 +46,23 @@ describe('driver: add-ons in the state', () => {
     assert.deepEqual(summary(withInstalledAddOns(entries)), summary(entries));
   });
 
-  function reopened(resources: StateEntry[]): [number, string[]] {
-    const state = new StackState({ version: 3, deployment: { resources } });
-    return [reopenUnfinishedAddOns(state), summary(state.resources() as StateEntry[])];
-  }
+  const reopened = (resources: StateEntry[]): string[] =>
+    summary(new StackState({ version: 3, deployment: { resources } }).resources() as StateEntry[]);
 
   it('makes due again what a first build of release 0.8.0 has not reached', () => {
     const charts = ['x.done', 'x.left'].map((id) => mark(`bootstrap-chart-${id}`, { isSet: true }));
     const others = [entry(RELEASE_TYPE, 'bootstrap-chart-x.done'), mark('bootstrap-chart-x.late', { isSet: false })];
     assert.deepEqual(reopened([...charts, ...others, mark('bootstrap-manifest-m', { isSet: true }), gitOps, tool]), [
-      2,
-      [
-        ...['bootstrap-chart-x.done-due', 'bootstrap-chart-x.left-due due', 'bootstrap-chart-x.done'],
-        ...['bootstrap-chart-x.late-due', 'bootstrap-manifest-m-due'],
-      ],
+      ...['bootstrap-chart-x.done-due', 'bootstrap-chart-x.left-due due', 'bootstrap-chart-x.done'],
+      ...['bootstrap-chart-x.late-due', 'bootstrap-manifest-m-due'],
     ]);
   });
 
   it('reopens no GitOps tool that is complete, or has its record', () => {
-    assert.equal(reopened([gitOps, tool, source])[0], 0);
-    assert.equal(reopened([gitOps, mark('gitops', { status: 'installed' })])[0], 0);
+    for (const entries of [
+      [gitOps, tool, source],
+      [gitOps, mark('gitops', { status: 'installed' })],
+    ])
+      assert.deepEqual(reopened(entries), summary(entries));
   });
 });

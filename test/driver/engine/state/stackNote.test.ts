@@ -54,12 +54,4 @@ describe('the notes of two projects in one backend, whose stacks have the same n
     assert.deepEqual([await readPause(one), await readPause(other)], [undefined, pause]);
     assert.deepEqual(JSON.parse(readFileSync(oldFile('pause'), 'utf8')), { pause });
   });
-
-  it('have a pause that an earlier release begins after the last one was cleared', async () => {
-    writeAsEarlierRelease('pause', { pause });
-    await pauseNote(one).write({});
-    const next = { by: 'bob', at: '2026-11-23T00:00:00.000Z' };
-    writeAsEarlierRelease('pause', { pause: next });
-    assert.deepEqual(await readPause(one), next);
-  });
 });

@@ -5,18 +5,6 @@ import { progressIn } from '../../../../driver/rollout/node/progress';
 
 const SHARED = 'urn:pulumi:lab::p::prox-ops:cluster:Shared$type::';
 
-describe('the state of an earlier version', () => {
-  it('is corrected once, so that deleting a VM keeps disks that it does not use', () => {
-    const old = { vmId: 8001, deleteUnreferencedDisksOnDestroy: true };
-    const vm = { urn: `${SHARED}w1-vm`, type: VM_TYPE, inputs: { vmId: 8001 }, outputs: old };
-    const state = new StackState({ version: 3, deployment: { resources: [vm] } });
-    assert.deepEqual([state.spareUnreferencedDisks(), state.spareUnreferencedDisks()], [1, 0]);
-    const { resources } = state.withoutPending().deployment;
-    const spared = { vmId: 8001, deleteUnreferencedDisksOnDestroy: false, purgeOnDestroy: false };
-    assert.deepEqual([resources?.[0]?.inputs, resources?.[0]?.outputs], [spared, spared]);
-  });
-});
-
 describe('the state after a host was removed from the Proxmox cluster', () => {
   it('has only VMs of this host that Proxmox still lists, because no request can delete the rest', () => {
     const on = (nodeName: string, vmId?: number) => ({

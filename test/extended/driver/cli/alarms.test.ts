@@ -6,7 +6,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { areStoredSettings } from '../../../../config/automation/rolloutWorkflow';
+import { areStoredSettings } from '@prox-ops/operations/migrations/argo';
 import { changedInputs } from '../../../../driver/features/automation/ci/planInputs';
 import { failureKey } from '../../../../driver/features/automation/alarms';
 import { PlannedFiles } from '../../../../driver/features/automation/applied/plannedFiles';

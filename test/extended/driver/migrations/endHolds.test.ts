@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
-import { mapping, valueAt, withValueAt, type Mapping } from '../../../../../config/reading/values';
-import { validate } from '../../../../../config/validate';
-import { composeStackFile } from '../../../../../driver/features/adopt/compose';
-import { describeMachines } from '../../../../../driver/features/adopt/describe';
-import { endOfHolds } from '../../../../../driver/features/adopt/endHolds';
-import { Findings } from '../../../../../driver/features/adopt/findings';
-import { pairNodes } from '../../../../../driver/features/adopt/pairing';
-import { render } from '../../../../../driver/plan/machines/render';
-import { PUBLIC_CLUSTERS, type PublicCluster } from '../../../../support/public-clusters';
-import { running, useTalosctl } from '../../../../support/running-cluster';
+import { mapping, valueAt, withValueAt, type Mapping } from '../../../../config/reading/values';
+import { validate } from '../../../../config/validate';
+import { composeStackFile } from '../../../../driver/features/adopt/compose';
+import { describeMachines } from '../../../../driver/features/adopt/describe';
+import { endOfHolds } from '../../../../driver/migrations/endHolds';
+import { Findings } from '../../../../driver/features/adopt/findings';
+import { pairNodes } from '../../../../driver/features/adopt/pairing';
+import { render } from '../../../../driver/plan/machines/render';
+import { PUBLIC_CLUSTERS, type PublicCluster } from '../../../support/public-clusters';
+import { running, useTalosctl } from '../../../support/running-cluster';
 
 const set = (raw: Mapping, key: string, value: unknown): Mapping => mapping(withValueAt(raw, key.split('.'), value));
 const withPatch = (raw: Mapping, key: string, patch: object): Mapping =>

@@ -1,11 +1,11 @@
 import type { Stack } from '@pulumi/pulumi/automation';
-import { mapping, withValueAt, type Mapping } from '../../../config/reading/values';
-import { nodeOfResource } from '../../run/urn';
-import type { StateEntry } from '../state/deployment';
-import { asDescribed, type CreatedVm, withHeldVolume } from '../vms/describedVm';
-import { DATA_DISK_TYPE, VM_TYPE } from '../state/state';
-import type { StateEditOptions } from '../state/stateChange';
-import { changeEntries } from './repairs';
+import { mapping, withValueAt, type Mapping } from '../../config/reading/values';
+import { nodeOfResource } from '../run/urn';
+import type { StateEntry } from '../engine/state/deployment';
+import { asDescribed, type CreatedVm, withHeldVolume } from '../engine/vms/describedVm';
+import { DATA_DISK_TYPE, VM_TYPE } from '../engine/state/state';
+import type { StateEditOptions } from '../engine/state/stateChange';
+import { changeEntries } from '../engine/repairs/repairs';
 
 /* The edits of the state with which `migrateAdoptedVms` makes ordinary VMs of those that a release up to 0.8 has adopted. */
 

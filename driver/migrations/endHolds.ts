@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { riskyChanges, takesEffect } from '@prox-ops/operations/methods/settings/differences';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
-import { patchesOf } from '../../../config/nodes/bootConfiguration';
-import { valueAt, withValueAt, type Mapping } from '../../../config/reading/values';
-import type { StackConfig } from '../../../config/schema';
-import { differenceOf } from '../../plan/machines/configuration';
-import { editsFor, onlyIn, patchesFrom, settingChanges, type ValueChange } from '../../plan/machines/settings';
-import type { MachineDifference } from '../../plan/rollPlan';
-import type { StackFileEdit } from '../../stack/stackFile';
+import { patchesOf } from '../../config/nodes/bootConfiguration';
+import { valueAt, withValueAt, type Mapping } from '../../config/reading/values';
+import type { StackConfig } from '../../config/schema';
+import { differenceOf } from '../plan/machines/configuration';
+import { editsFor, onlyIn, patchesFrom, settingChanges, type ValueChange } from '../plan/machines/settings';
+import type { MachineDifference } from '../plan/rollPlan';
+import type { StackFileEdit } from '../stack/stackFile';
 
 export interface HeldNodes {
   config: StackConfig;

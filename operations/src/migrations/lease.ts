@@ -1,0 +1,41 @@
+import { type Format, migrate } from './format.js';
+
+/** What the migrations read of a node in progress. */
+interface StoredNode {
+  step: string;
+  before?: Record<string, number>;
+}
+
+export const LEASE: Format<StoredNode[]> = {
+  name: 'The rollout lease',
+  version: 1,
+  migrations: [
+    {
+      done: 'named the phase in place of the lifecycle step',
+      apply: ofEach((node) => (node.step === 'gate' ? { ...node, step: 'last check' } : node)),
+    },
+    { done: 'gave known failures their current keys', apply: ofEach(addCurrentKeys) },
+  ],
+};
+
+/** Every write replaces the whole record, so a lease with today's version has no earlier form. @throws NewerFormat */
+export function migrateLease<Node extends StoredNode>(nodes: Node[], version: string | undefined): Node[] {
+  return version === String(LEASE.version) ? nodes : (migrate(LEASE, nodes, version).data as Node[]);
+}
+
+function ofEach(edit: (node: StoredNode) => StoredNode): (nodes: StoredNode[]) => StoredNode[] {
+  return (nodes) => (nodes.some((node) => edit(node) !== node) ? nodes.map(edit) : nodes);
+}
+
+/** A baseline named the ReplicaSet of a pod, and had one key for a Longhorn volume, whatever its robustness was. */
+function addCurrentKeys(node: StoredNode): StoredNode {
+  const { before = {} } = node;
+  const added: Record<string, number> = {};
+  for (const [key, count] of Object.entries(before)) {
+    const [, namespace, name] = /^pods (\S+) ReplicaSet\/(\S+)-\w+$/.exec(key) ?? [];
+    const keys = name ? ['Deployment', 'Rollout'].map((kind) => `pods ${kind} ${namespace}/${name}`) : [];
+    if (/^longhorn (?!disks of |.* (unknown|lacks \d+)$)/.test(key)) keys.push(`${key} unknown`);
+    for (const one of keys) if (!(one in before)) added[one] = (added[one] ?? 0) + count;
+  }
+  return Object.keys(added).length === 0 ? node : { ...node, before: { ...before, ...added } };
+}

@@ -53,15 +53,16 @@ describe('a cluster that release 0.8.0 has adopted', function () {
   });
   after(() => lab?.engine.close());
 
-  it('has nothing to do after the update of prox-ops', async () => {
+  it('asks for one adopt before any change', async () => {
     assert.match(stackFile(), /\bkeep:/);
-    assert.match(await lab.proxOps(0, 'plan'), /A rollout would change nothing[^]*has rng0/);
-    await assertKeepsVms();
+    const request = /restarts\s+nothing:\s+npx prox-ops adopt\n/;
+    for (const args of [['plan'], ['up', '--yes'], ['roll', '--yes']])
+      assert.match(await lab.proxOps(2, ...args), request);
+    assert.match(await lab.engine.pulumiFails('preview'), /To finish the adoption/);
   });
 
   it('shows how the adoption would be finished, with the edit that was held back', async () => {
     const before = stackFile();
-    assert.match(await lab.proxOps(0, 'status'), /do not reach[^]*restarts nothing:\s+npx prox-ops adopt\n/);
     assert.match(
       await lab.proxOps(0, 'adopt', '--dry-run'),
       /timeServers is \[\][^]*max_map_count[^]*restarts no node/,
@@ -79,22 +80,29 @@ describe('a cluster that release 0.8.0 has adopted', function () {
     const project = join(lab.engine.project, 'Pulumi.yaml');
     writeFileSync(join(lab.engine.project, 'restless.js'), RESTLESS);
     writeFileSync(project, readFileSync(project, 'utf8').replace(/^main:.*(\n .*)*/m, 'main: restless.js'));
-    // The device that the new VM would lack stops this run after the migration.
-    const output = await lab.proxOps(2, 'roll', '--yes', '--replace', worker().name);
+    const output = await lab.proxOps(1, 'adopt');
     installFrom(lab.engine, REPOSITORY);
-    assert.match(output, /tries again[^]*provider\s+would\s+change\s+description/);
+    assert.match(output, /provider\s+would\s+change\s+description/);
     assert.deepEqual([await vms(), stackFile()], before);
-    await assertKeepsVms();
   });
 
-  it('gets a patch release in place, but not the edits that were held back', async () => {
+  it('finishes the adoption, which restarts nothing and keeps the comments', async () => {
+    const before = boots();
+    assert.match(await lab.proxOps(0, 'adopt'), /restarts no node/);
+    assert.deepEqual([stackFile().includes(COMMENT), /\bkeep(Configuration)?:/.test(stackFile())], [true, false]);
+    await assertKeepsVms();
+    await lab.proxOps(0, 'roll', '--yes', ...QUICK);
+    assert.match((await lab.machine(worker())).configuration, /max_map_count/);
+    assert.deepEqual(boots(), before);
+  });
+
+  it('gets a patch release in place', async () => {
     const before = generations(lab.engine);
     await lab.proxOps(0, 'release', 'v1.13.8', '--kubernetes', lab.spec.kubernetes);
     assert.doesNotMatch(await lab.proxOps(0, 'plan'), /will be deleted/);
     await lab.proxOps(0, 'roll', '--yes', ...QUICK);
     assert.deepEqual(Object.values(talosVersions(lab.engine)), ['v1.13.8', 'v1.13.8']);
     assert.deepEqual(generations(lab.engine), before);
-    assert.doesNotMatch((await lab.machine(worker())).configuration, /max_map_count/);
     assert.match(
       String((await lab.machine(worker())).vm['description']),
       /^Talos v1\.13\.8, .*\n+Has the Zigbee stick\.$/,
@@ -112,15 +120,11 @@ describe('a cluster that release 0.8.0 has adopted', function () {
     const { vm, configuration } = await lab.machine(worker());
     assert.deepEqual([vm['name'], vm['rng0'], dataDisk()['photos']], ['talos-w1', undefined, 'all']);
     assert.match(configuration, /max_map_count/);
-    assert.equal(stackFile().match(/keepConfiguration/g)?.length, 1);
   });
 
-  it('gets Kubernetes in place after the printed step, which restarts nothing and keeps the comments', async () => {
+  it('gets Kubernetes in place, which restarts nothing', async () => {
     const before = boots();
     await lab.proxOps(0, 'release', 'v1.13.8', '--kubernetes', 'v1.35.3');
-    const [, step = ''] = /restarts nothing:\s+npx prox-ops (.*)/.exec(await lab.proxOps(2, 'plan')) ?? [];
-    assert.match(await lab.proxOps(0, ...step.split(' ')), /restarts no node/);
-    assert.deepEqual([stackFile().includes(COMMENT), stackFile().includes('keepConfiguration')], [true, false]);
     await lab.proxOps(0, 'roll', '--yes', ...QUICK);
     const { configuration } = await lab.machine(lab.spec.nodes[0]);
     assert.match(configuration, /kubelet:v1\.35\.3/);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { commandAfter } from '@prox-ops/operations/runtime/findings/ways';
-import { blockerLines, byCause, findingLines, loggedWarnings, preflightLine } from '../../../driver/show/findings';
+import { blockerLines, byCause, findingLines, preflightLine } from '../../../driver/show/findings';
 import type { NodeChange } from '../../../operations/src/preflight/request';
 import { admitting, claiming, HOST, LivedIn } from '../../operations/storage/livedIn';
 import { deploy } from '../../operations/support/controllers';
@@ -64,11 +64,5 @@ describe('the findings that a person reads', () => {
 
   it('name the node and the object of a finding that an earlier release has logged without a sentence', () => {
     assert.equal(findingLines(gone('w1'))[0], '  ✗ w1: VM: expected a VM; found none');
-  });
-
-  it('show the remedy of a warning that an earlier release has logged without advice', () => {
-    const logged = { ...gone('w1'), severity: 'warning', remedy: 'run: kubectl uncordon w1' } as const;
-    const [warning] = loggedWarnings({ type: 'preflight', blockers: [], warnings: [logged], replicas: {} });
-    assert.equal(findingLines(warning!)[1], '    Run: kubectl uncordon w1');
   });
 });

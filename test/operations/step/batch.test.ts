@@ -99,7 +99,7 @@ describe('the rollout lease: which node may leave while another one is out of se
 describe('the rollout lease: its annotations', () => {
   it('have the old format for a single node', () => {
     const lease = toLease(record({ inProgress: [out('w1', true)] }), 'kube-system');
-    const keys = ['evacuation', 'node', 'places', 'run', 'step', 'vm'].map((key) => `prox-ops.io/${key}`);
+    const keys = ['evacuation', 'node', 'places', 'run', 'step', 'version', 'vm'].map((key) => `prox-ops.io/${key}`);
     assert.deepEqual(Object.keys(lease.metadata.annotations ?? {}).sort(), keys);
     assert.deepEqual(fromLease(lease).inProgress, [out('w1', true)]);
   });
@@ -296,6 +296,6 @@ describe('a batch, step by step', () => {
     await drainWorker('w2');
     for (const node of BATCH) await restore(node);
     assert.equal(world.lease()?.spec['holderIdentity'], '');
-    assert.deepEqual(Object.keys(world.lease()?.metadata.annotations ?? {}), []);
+    assert.deepEqual(Object.keys(world.lease()?.metadata.annotations ?? {}), ['prox-ops.io/version']);
   });
 });

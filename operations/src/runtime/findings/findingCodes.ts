@@ -211,8 +211,6 @@ export const WARNING_CODES = {
   'ceph-noout-unset': "Proxmox's Ceph will copy the data of the drained host, because `noout` is not set.",
   'ceph-status-denied': "The API token may not read the status of Proxmox's Ceph.",
   'ceph-warns': "Proxmox's Ceph has warnings, but its disks stay usable.",
-  'configuration-kept':
-    'Edits do not reach a node, because the stack file keeps the machine configuration that `adopt` has found.',
   'configuration-unaccepted':
     'Neither talosctl nor a running node could confirm a part of the next machine configuration.',
   'configuration-unread': 'The machine configuration of a node could not be read, so manual changes in it may be lost.',

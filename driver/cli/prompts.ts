@@ -1,4 +1,4 @@
-import { counted, named } from '@prox-ops/operations/runtime/words';
+import { counted, named, capitalized } from '@prox-ops/operations/runtime/words';
 import { usersLosses } from '../engine/state/usersResources';
 import type { RollPlan } from '../plan/rollPlan';
 import { namesByVerb, namesOf } from '../show/planView';
@@ -22,5 +22,5 @@ export function rollPrompt(
   );
   const all = [...(removed.length > 0 ? [`delete the incomplete ${named(removed)}`] : []), ...changes].join(', and ');
   const pace = parallel > 1 ? `, up to ${parallel} workers at the same time` : ', one node at a time';
-  return `${all.charAt(0).toUpperCase()}${all.slice(1)}${namesOf(nodes).length > 1 ? pace : ''}${ofUser}?`;
+  return `${capitalized(all)}${namesOf(nodes).length > 1 ? pace : ''}${ofUser}?`;
 }

@@ -1,3 +1,4 @@
+import { pick } from 'es-toolkit/object/pick';
 import type { CheckReport, HealthReport } from '@prox-ops/operations/checks/runner';
 import type { Symptom } from '@prox-ops/operations/cluster/check';
 import type { Cause } from '@prox-ops/operations/diagnosis/cause';
@@ -43,12 +44,8 @@ export type LeaseJson = Omit<RolloutLease, 'inProgress'> & {
   inProgress: NodeInProgressJson[];
 };
 
-function only<T extends object, K extends keyof T>(object: T, keys: readonly K[]): Pick<T, K> {
-  return Object.fromEntries(keys.filter((key) => key in object).map((key) => [key, object[key]])) as Pick<T, K>;
-}
-
 export function causeJson(cause: Cause): CauseJson {
-  return only(cause, OF_CAUSE);
+  return pick(cause, OF_CAUSE);
 }
 
 /** The report of `health` or `verify`. */
@@ -62,9 +59,9 @@ export function checksJson<T extends HealthReport & { causes?: Cause[] }>({
 
 function checkJson({ id, describe, how, result }: CheckReport): CheckJson {
   if (result.outcome !== 'fail' || !result.problems) return { id, describe, how, result };
-  return { id, describe, how, result: { ...result, problems: result.problems.map((one) => only(one, OF_PROBLEM)) } };
+  return { id, describe, how, result: { ...result, problems: result.problems.map((one) => pick(one, OF_PROBLEM)) } };
 }
 
 export function leaseJson(lease: RolloutLease): LeaseJson {
-  return { ...lease, inProgress: lease.inProgress.map((node) => only(node, OF_NODE_IN_PROGRESS)) };
+  return { ...lease, inProgress: lease.inProgress.map((node) => pick(node, OF_NODE_IN_PROGRESS)) };
 }

@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { partition } from 'es-toolkit/array/partition';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { configWarnings } from '../../../config/advice/advice';
@@ -90,8 +91,7 @@ async function withFailures(checked: CheckedStack, project: Project): Promise<Ch
   // The settings of an extension are usually what an encrypted patch has.
   const all = failuresOf(config, project.directory, undefined, {}, await meantSecretsOf(config, checked, project));
   const failures = all.filter(({ certain }) => isComplete || certain !== 'on a new disk');
-  const refused = failures.filter(({ certain }) => isComplete && certain === 'always');
-  const others = failures.filter((failure) => !refused.includes(failure));
+  const [refused, others] = partition(failures, ({ certain }) => isComplete && certain === 'always');
   return {
     ...checked,
     problems: refused.map(problemOf).map(locate),

@@ -3,7 +3,7 @@ import { readLeaseRecord, type RolloutLease } from '@prox-ops/operations/lease/l
 import { isHeld } from '@prox-ops/operations/preflight/rules/cluster/lease';
 import { tryRead, type UnreadFact, valueOf } from '@prox-ops/operations/runtime/read';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
-import { named } from '@prox-ops/operations/runtime/words';
+import { named, capitalized } from '@prox-ops/operations/runtime/words';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { connectCluster, proxmoxToken, savedEtcd } from '../../engine/access/access';
@@ -91,7 +91,7 @@ export async function recordedSituation(stack: ReadableStack): Promise<Situation
 export function situationText(situation: Situation, running?: string): string {
   const { cause, next, note } = situation;
   const isRunning = next !== undefined && next[1] === running;
-  const sentences = [`${cause.charAt(0).toUpperCase()}${cause.slice(1)}.`, note, !isRunning && nextText(situation)];
+  const sentences = [`${capitalized(cause)}.`, note, !isRunning && nextText(situation)];
   return sentences.filter(Boolean).join(' ');
 }
 

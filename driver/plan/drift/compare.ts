@@ -1,3 +1,4 @@
+import { partition } from 'es-toolkit/array/partition';
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
@@ -105,8 +106,7 @@ export async function compareCluster(
     return [...edits.filter((edit) => !manualChanges.some((one) => isAbout(one, edit))), ...manualChanges];
   });
   const differences = secrets.clean([...found.flat(), ...(what === 'all' ? membership(known) : [])]);
-  const unmanaged = differences.filter((one) => isUnmanaged(config, one));
-  const changes = differences.filter((one) => !unmanaged.includes(one));
+  const [unmanaged, changes] = partition(differences, (one) => isUnmanaged(config, one));
   const compared = all.filter(({ isOut }) => !isOut).map(({ wanted }) => wanted.name);
   const newer = all.flatMap(({ wanted, live }) => newerReleases(state, wanted, live.config));
   // The preflight of a plan has its own findings about the hosts.

@@ -1,3 +1,4 @@
+import { once } from 'es-toolkit/function/once';
 import { waitForFlux } from '../checks/fluxBeforeDrain.js';
 import { healthBeforeDrain, keepBaseline } from '../checks/healthBeforeDrain.js';
 import { recordNamePaths } from '../checks/outsideNames.js';
@@ -28,10 +29,8 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
     ctx,
     lease,
     hasVm: await plannedVm(step),
-    nodes: atFirstUse(async () => (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? []),
-    health: atFirstUse(() =>
-      healthBeforeDrain({ session, settings, access: inputs.access, clock: ctx.clock }, failedFlux),
-    ),
+    nodes: once(async () => (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? []),
+    health: once(() => healthBeforeDrain({ session, settings, access: inputs.access, clock: ctx.clock }, failedFlux)),
   };
   for (const rule of NODE_RULES) if (rule.beforeNode(leaving)) await rule.refuse(step, leaving);
 
@@ -44,9 +43,4 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
   }
   await recordManualMetadata(step);
   step.report('all checks passed');
-}
-
-function atFirstUse<T>(read: () => Promise<T>): () => Promise<T> {
-  let result: Promise<T> | undefined;
-  return () => (result ??= read());
 }

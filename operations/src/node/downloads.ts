@@ -6,8 +6,8 @@ import type { StepContext } from '../runtime/contract/contract.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { OVER, until, type RemainingWork, type PollResult } from '../runtime/time/waiting.js';
 import { retry } from '../runtime/time/retry.js';
+import { MIB } from '../runtime/sizes.js';
 
-const MIB = 2 ** 20;
 /** The store shrinks when an image is unpacked, but also when a download starts again, which may repeat for ever. */
 const MOST_RESTARTS = 12;
 /** Seconds. Nothing grows while a slow disk unpacks an image. */

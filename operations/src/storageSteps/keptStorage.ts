@@ -1,3 +1,5 @@
+import { sumBy } from 'es-toolkit/math/sumBy';
+import { sum } from 'es-toolkit/math/sum';
 import { gib } from '../storage/linstor/placement.js';
 import { listed, PreconditionFailed } from '../runtime/errors.js';
 import type { PollResult } from '../runtime/time/waiting.js';
@@ -76,7 +78,7 @@ export async function keptSystems(step: Step, again = false): Promise<string[]> 
 
 function describeKept(system: StorageSystem, node: string): string {
   const copies = system.copies(node);
-  const bytes = copies.reduce((sum, copy) => sum + copy.bytes, 0);
+  const bytes = sumBy(copies, (copy) => copy.bytes);
   return `its data disk keeps ${counted(copies.length, 'copy', 'copies')} (${system.name}${bytes > 0 ? `, ${gib(bytes)}` : ''})`;
 }
 
@@ -179,13 +181,13 @@ class CopiedBytes {
   private readonly most = new Map<string, number>();
 
   get copied(): number {
-    return [...this.most.values()].reduce((sum, bytes) => sum + bytes, 0);
+    return sum([...this.most.values()]);
   }
 
   /** @returns what is left, as text. */
   note(rebuilds: Rebuild[]): string[] {
     for (const { copy, bytes } of rebuilds) this.most.set(copy, Math.max(bytes, this.most.get(copy) ?? 0));
-    const left = rebuilds.reduce((sum, { bytes }) => sum + bytes, 0);
+    const left = sumBy(rebuilds, ({ bytes }) => bytes);
     if (left === 0) return rebuilds.map(({ copy, state }) => `${copy}: ${state}`);
     const percent = Math.floor((100 * (1 - left / this.copied)) / PERCENT_STEP) * PERCENT_STEP;
     return [`${percent} % of ${gib(this.copied)} copied`, ...rebuilds.map(({ copy }) => copy)];

@@ -5,6 +5,7 @@ import { ignoreProxmoxError } from '../preflight/rules/storage/dataDisks.js';
 import type { Clock } from '../runtime/contract/contract.js';
 import { messageOf } from '../runtime/errors.js';
 import { retry } from '../runtime/time/retry.js';
+import { MIB } from '../runtime/sizes.js';
 
 /*
  * The cloud-init drive is the only volume of a VM with a fixed name, so only its leftover keeps Proxmox from creating the next
@@ -12,7 +13,7 @@ import { retry } from '../runtime/time/retry.js';
  */
 
 /** Bytes. The drive has 4 MiB, which a storage may round up. */
-const LARGEST = 32 * 2 ** 20;
+const LARGEST = 32 * MIB;
 /** Ceph refuses to delete an image for 30 s after its VM was killed. */
 const TRIES = 10;
 const BETWEEN_TRIES = 10_000;

@@ -1,3 +1,4 @@
+import { sum } from 'es-toolkit/math/sum';
 import { type Budget, type Pod, namespacedName } from '../../clients/kubernetesObjects.js';
 import { isLiving } from '../../clients/podLife.js';
 import { covers, namespaceOf, type Scene } from '../../scheduler/scene.js';
@@ -41,7 +42,7 @@ export function workloadConflict(leaving: LeavingPods[], budgets: Budget[], scen
 function budgetConflict(leaving: LeavingPods[], budgets: Budget[]): string | undefined {
   for (const budget of budgets) {
     const counts = leaving.map(({ evict }) => evict.filter((pod) => isLiving(pod) && covers(budget, pod)).length);
-    const all = counts.reduce((sum, count) => sum + count, 0);
+    const all = sum(counts);
     const allowed = budget.status?.disruptionsAllowed ?? 0;
     if (counts.filter((count) => count > 0).length > 1 && all > allowed)
       return `PodDisruptionBudget ${namespacedName(budget)} allows ${counted(allowed, 'disruption')}, but covers ${all} pods on them`;

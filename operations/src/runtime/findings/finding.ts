@@ -1,3 +1,4 @@
+import { uniqBy } from 'es-toolkit/array/uniqBy';
 import { listed, PreconditionFailed, type Mismatch, mismatchText } from '../errors.js';
 import type { BlockerCode, FindingCode } from './findingCodes.js';
 import type { NextAction } from './remedy.js';
@@ -143,7 +144,7 @@ export function firstMessages(messages: readonly string[], most = 5): string[] {
 
 /** Each finding once: a rule about the whole cluster may be asked for several nodes. */
 export function distinctFindings(findings: readonly Finding[]): Finding[] {
-  return [...new Map(findings.map((finding) => [JSON.stringify(finding), finding])).values()];
+  return uniqBy(findings, (finding) => JSON.stringify(finding));
 }
 
 /**

@@ -1,3 +1,4 @@
+import { escapeRegExp } from 'es-toolkit/string/escapeRegExp';
 import type { Settings } from '../contract/contract.js';
 import { shellWord } from '../shellWord.js';
 import { type Finding, refuseBlockers } from './finding.js';
@@ -45,7 +46,7 @@ export function refuseLosses(findings: readonly Finding[], settings: Acceptance)
 /** `*` does not match the colon, so a pattern for claims never accepts a directory, or a name like `emptyDir:shop/db`. */
 export function matchesName(pattern: string, name: string): boolean {
   const parts = pattern.replace(/\/+$/, '').split(/\*+/);
-  return new RegExp(`^${parts.map((part) => part.replace(/\W/g, '\\$&')).join('[^:]*')}$`).test(name);
+  return new RegExp(`^${parts.map(escapeRegExp).join('[^:]*')}$`).test(name);
 }
 
 function howToAcceptLoss(names: readonly string[]): string {

@@ -1,3 +1,4 @@
+import { sumBy } from 'es-toolkit/math/sumBy';
 import { answerText, LinstorUnreachable, type Linstor } from '../../clients/linstor/client.js';
 import type { LinstorEntry, LinstorResource } from '../../clients/linstor/types.js';
 import { gib, wantedPlaces } from '../../storage/linstor/placement.js';
@@ -95,8 +96,8 @@ export class EvacuationWatch {
   }
 
   private progress(resources: LinstorResource[], left: LinstorResource[]): string {
-    const size = left.reduce((sum, replica) => sum + sizeOf(replica), 0);
-    const remaining = left.reduce((sum, replica) => sum + sizeOf(replica) * (1 - this.share(resources, replica)), 0);
+    const size = sumBy(left, sizeOf);
+    const remaining = sumBy(left, (replica) => sizeOf(replica) * (1 - this.share(resources, replica)));
     this.total = Math.max(this.total, size);
     const percent = this.total > 0 ? (100 * (this.total - remaining)) / this.total : 0;
     this.done = Math.max(this.done, Math.floor(percent / PERCENT_STEP) * PERCENT_STEP);

@@ -5,10 +5,9 @@ import { gib } from '../../../storage/linstor/placement.js';
 import { isUnbuilt, keepsVm } from '../../action.js';
 import { newDisks } from './newVms.js';
 import type { NodeChange, PreparedTemplate } from '../../request.js';
+import { GIB } from '../../../runtime/sizes.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
-
-const GIB = 2 ** 30;
 
 /**
  * Whether the system disk of each node fits at its place in the rollout. Otherwise the node would stay out of service.

@@ -1,3 +1,4 @@
+import { sum } from 'es-toolkit/math/sum';
 import { type ProxmoxSite, reservesDisks, type SiteStorage } from '../../../clients/proxmox/inventory.js';
 import { diskHolderName } from '../../../clients/diskSlots.js';
 import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
@@ -6,11 +7,9 @@ import { person } from '../../../runtime/findings/ways.js';
 import { gib } from '../../../storage/linstor/placement.js';
 import { isUnbuilt } from '../../action.js';
 import type { NodeChange } from '../../request.js';
+import { GIB, MIB } from '../../../runtime/sizes.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
-
-const GIB = 2 ** 30;
-const MIB = 2 ** 20;
 
 /** Whether the VMs of all new nodes fit together. */
 export function newVmFindings(site: ProxmoxSite, changes: NodeChange[]): Finding[] {
@@ -67,10 +66,6 @@ export function newDisks({ guests }: ProxmoxSite, change: NodeChange): NodeChang
     const slot = dataSlots[index - 1];
     return slot === undefined || !guests.some(({ name }) => name === diskHolderName({ node, slot }));
   });
-}
-
-function sum(sizes: number[]): number {
-  return sizes.reduce((total, size) => total + size, 0);
 }
 
 function namesOf(nodes: NodeChange[]): string {

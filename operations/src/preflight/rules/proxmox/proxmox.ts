@@ -1,3 +1,4 @@
+import { sumBy } from 'es-toolkit/math/sumBy';
 import { LOCK_MINUTES } from '../../../clients/proxmox/locks.js';
 import { canStore, type ProxmoxSite, type SiteGuest } from '../../../clients/proxmox/inventory.js';
 import { gib } from '../../../storage/linstor/placement.js';
@@ -16,14 +17,12 @@ import { newVmFindings } from './newVms.js';
 import { fieldsOfCause } from '../../../diagnosis/cause.js';
 import { hostCause } from '../../../diagnosis/causes.js';
 import { looksLikeOurs, looksLikeOurTemplate } from '../../../deletion/identity.js';
+import { GIB, MIB } from '../../../runtime/sizes.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
 
 /** What to do if another VM has the id of a template. */
 export const OTHER_TEMPLATE_IDS = 'set proxmox.templateIds in the stack file to a range of free ids';
-
-const GIB = 2 ** 30;
-const MIB = 2 ** 20;
 
 export function templateFindings(site: ProxmoxSite, prepare: PreparedTemplate[]): Finding[] {
   return prepare.flatMap((template) => preparedTemplate(site, template));
@@ -303,7 +302,7 @@ function memory({ hosts, guests }: ProxmoxSite, change: NodeChange): FindingOrLi
   const more = change.hardware.memory * MIB - (own?.memory ?? 0);
   if (more <= 0 || more <= found.memory - found.memoryUsed) return [];
   const neighbours = guests.filter(({ host: place, running }) => place === change.host && running);
-  const total = neighbours.reduce((sum, guest) => sum + guest.memory, 0) + more;
+  const total = sumBy(neighbours, (guest) => guest.memory) + more;
   const details = {
     node: change.name,
     object: `memory of host ${change.host}`,

@@ -7,8 +7,7 @@ import { nodesWithCopies } from './hostLoss.js';
 import { departureIn, copiesStay } from './nodeStorage.js';
 import type { NodeChange } from '../../request.js';
 import type { ClusterSnapshot } from '../../snapshot.js';
-
-const GIB = 2 ** 30;
+import { GIB } from '../../../runtime/sizes.js';
 
 /** The hosts of the nodes before a run, and after it. */
 export interface HostsOfRun {

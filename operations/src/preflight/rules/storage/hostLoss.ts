@@ -1,3 +1,4 @@
+import { partition } from 'es-toolkit/array/partition';
 import { voters } from '../../../cluster/etcdView.js';
 import { findingsAbout, type Finding } from '../../../runtime/findings/finding.js';
 import { valueOf } from '../../../runtime/read.js';
@@ -26,8 +27,10 @@ export function quorumsOf(snapshot: ClusterSnapshot): Quorum[] {
 /** The volumes that would be lost with the host, and the majority of etcd or of a storage system. */
 export function hostLossFindings(host: string, snapshot: ClusterSnapshot, hosts: NodeHosts): Finding[] {
   const lost = lostVolumes(host, snapshot, hosts);
-  const single = lost.filter((volume) => (volume.copiesPerPiece ?? nodesWithCopies(volume).length) === 1);
-  const replicated = lost.filter((volume) => !single.includes(volume));
+  const [single, replicated] = partition(
+    lost,
+    (volume) => (volume.copiesPerPiece ?? nodesWithCopies(volume).length) === 1,
+  );
   return [
     ...(replicated.length > 0 ? [copiesShareHost(host, replicated)] : []),
     ...(single.length > 0 ? [onlyCopies(host, single)] : []),

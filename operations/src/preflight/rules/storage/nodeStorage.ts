@@ -1,3 +1,4 @@
+import { sumBy } from 'es-toolkit/math/sumBy';
 import { hasEnded } from '../../../clients/podLife.js';
 import { unopenableVolumes } from '../../../dataDisk/keys.js';
 import { isLossAccepted, missingConsent } from '../../../storage/acceptance.js';
@@ -56,7 +57,7 @@ export function storageOfNode(change: NodeChange, snapshot: ClusterSnapshot): No
   return systemsOf(snapshot).flatMap((system) => {
     const copies = system.copies(change.name);
     if (copies.length === 0) return [];
-    const bytes = copies.reduce((sum, copy) => sum + copy.bytes, 0);
+    const bytes = sumBy(copies, (copy) => copy.bytes);
     return [{ system: system.name, copies: copies.length, bytes, fate: fateOf(system, change, snapshot) }];
   });
 }

@@ -17,7 +17,7 @@ import { inSession } from '../inSession';
 import { showValues } from '../showValues';
 import { rollPrompt } from '../prompts';
 import { UnattendedRun, withAlarm } from '../../features/automation/unattended';
-import { areStoredSettings } from '@prox-ops/operations/migrations/argo';
+import { areStoredSettings, oldScheduleText } from '@prox-ops/operations/migrations/argo';
 import { CLUSTER_VARIABLE } from '../../../config/automation/rolloutWorkflow';
 import { withPlanOptions, type PlanFlags } from './planOptions';
 import { planText } from '../../show/planView';
@@ -53,7 +53,7 @@ export async function rollCommand(given: RollCommandOptions, previewed?: RollOpt
     const skipped = await unattended.skipIfBehind(await PlannedFiles.read(project), own);
     if (skipped !== undefined) return skipped;
     const notNow = await unattended.whyNotNow(() => openStack(project));
-    if (notNow !== undefined) return unattended.skip(notNow, own, isStored);
+    if (notNow !== undefined) return unattended.skip(notNow, own, isStored ? oldScheduleText() : undefined);
     return unattended.started(rollNow({ project, given: own, previewed, unattended }));
   });
 }

@@ -4,7 +4,6 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { z } from 'zod';
 import { nextWindow, type NextWindow } from '../../../config/releases/windows';
 import { say, warn } from '../../../tools/print';
-import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { StackConfig } from '../../../config/schema';
 import { readableStack, type Project } from '../../engine/project/project';
 import { stackStatus } from '../../plan/stackStatus';
@@ -148,13 +147,12 @@ export class UnattendedRun {
 
   /**
    * Ends a run that does not start, and reports the changes that no later one may apply either.
-   * @param hasOldSchedule Argo has started it with the objects of release 0.5.0 or earlier, which have a copy of the windows.
+   * @param obstacle why no later run may start either.
    */
-  async skip(reason: string, options: UnattendedOptions, hasOldSchedule: boolean): Promise<ExitCode> {
+  async skip(reason: string, options: UnattendedOptions, obstacle: string | undefined): Promise<ExitCode> {
     if (this.pause) return skipRun(reason, options);
-    const old = `Argo may never start a run in a maintenance window, because its schedule is from an earlier release of prox-ops. To renew it: ${proxOps('up')}`;
     // The run in a window reports a cluster that does not answer.
-    const waiting = hasOldSchedule ? { text: old } : await this.waiting().catch(() => undefined);
+    const waiting = obstacle ? { text: obstacle } : await this.waiting().catch(() => undefined);
     if (waiting) await reportWaiting(this.project, waiting.text);
     return skipRun([reason, waiting?.text ?? []].flat().join('\n'), options);
   }

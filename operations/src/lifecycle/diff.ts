@@ -1,3 +1,4 @@
+import { refuseOldDelete } from '../migrations/oldDelete.js';
 import { isDeepStrictEqual } from 'node:util';
 import type { TaintedInputs } from '../node/taints.js';
 import type {
@@ -10,7 +11,6 @@ import type {
 import {
   announceReplacement,
   noteGuard,
-  refuseOldDelete,
   refuseOnlyControlPlane,
   refuseUnguarded,
   refuseUnplanned,

@@ -1,3 +1,4 @@
+import { type EarlierRecord, withStatus } from '../migrations/stateAddOns.js';
 import { UNKNOWN } from './diff.js';
 import { realClock } from '../runtime/time/clock.js';
 import { realProcesses } from '../runtime/processes/processes.js';
@@ -10,11 +11,9 @@ export interface InstallationInputs extends InstallationRequest {
   kubeconfig: string;
 }
 
-interface StoredInstallation extends Partial<Installation> {
+interface StoredInstallation extends Partial<Installation>, EarlierRecord {
   /** The GitOps tool. A record of another one does not count. */
   tool?: string;
-  /** Until 0.8.0, the only field: whether the chart was an entry of `prox-ops:bootstrap` in the first build. */
-  isSet?: boolean;
 }
 
 interface InstallationProvider {
@@ -56,7 +55,7 @@ async function connectAsAdmin(kubeconfig: string): Promise<InstalledFacts> {
   return installedFacts(await adminRequests(kubeconfig, REQUEST_TIMEOUT), realClock);
 }
 
-function recordIn({ status, notice, isSet }: StoredInstallation): Installation | undefined {
-  if (status !== undefined) return { status, ...(notice !== undefined && { notice }) };
-  return isSet === undefined ? undefined : { status: isSet ? 'unknown' : 'skipped' };
+function recordIn(stored: StoredInstallation): Installation | undefined {
+  const { status, notice } = withStatus(stored);
+  return status && { status, ...(notice !== undefined && { notice }) };
 }

@@ -31,6 +31,16 @@ export function reopenUnfinishedAddOns(state: StoredState): StoredState {
   });
 }
 
+export interface EarlierRecord {
+  /** Until 0.8.0, the only field: whether the chart was an entry of `prox-ops:bootstrap` in the first build. */
+  isSet?: boolean;
+}
+
+/** A provider gets the record of an add-on from the engine, as it was stored. */
+export function withStatus<Stored extends EarlierRecord>(record: Stored): Stored {
+  return record.isSet === undefined ? record : { status: record.isSet ? 'unknown' : 'skipped', ...record };
+}
+
 /** The engine refuses a state that names a missing resource. */
 function withoutDependencies(entry: Entry, gone: string[]): Entry {
   const left = (urns?: string[] | null): string[] => (urns ?? []).filter((urn) => !gone.includes(urn));

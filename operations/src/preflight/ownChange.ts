@@ -1,6 +1,6 @@
 import { type Runner, temporaryHost } from './rules/etcd/etcdSpare.js';
 import type { ChangeForRules } from './request.js';
-import { isOfARun } from '../step/planRefusal.js';
+import { isOfARun } from '../runtime/contract/runContext.js';
 import type { Step } from '../step/step.js';
 
 /**

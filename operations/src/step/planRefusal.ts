@@ -1,5 +1,5 @@
 import type { LifecycleInputs } from '../runtime/contract/contract.js';
-import { type Environment, nodeInRun, runContext } from '../runtime/contract/runContext.js';
+import { type Environment, isOfARun, nodeInRun, runContext } from '../runtime/contract/runContext.js';
 import type { OverridableInputs } from './step.js';
 import { named } from '../runtime/words.js';
 import { proxOps } from '../runtime/findings/remedy.js';
@@ -52,22 +52,6 @@ export function refuseUnguarded(node: string, env: Environment = process.env): v
 }
 
 /**
- * `prox-ops roll` corrects such a state entry first. A direct `pulumi up` would delete the VM with the old options.
- * @throws Error, already in the preview.
- */
-export function refuseOldDelete(
-  { node, deletesOnlyItself }: Pick<LifecycleInputs, 'node' | 'deletesOnlyItself'>,
-  env: Environment = process.env,
-): void {
-  if (deletesOnlyItself === true || isOfARun(env)) return;
-  throw new Error(
-    `The update stops, because deleting the VM of ${node.name} could destroy other disks. An earlier version of prox-ops ` +
-      'created it, so Proxmox would also destroy unreferenced disks with its VM id, even those of another Proxmox cluster ' +
-      `on shared storage.\nTo delete only its own disks, run ${proxOps('roll')}`,
-  );
-}
-
-/**
  * etcd of the only control plane is restored on its next VM, and only `prox-ops roll` can resume that after an
  * interruption. @throws Error, already in the preview.
  */
@@ -80,12 +64,6 @@ export function refuseOnlyControlPlane(
     `The update stops, because ${node.name} is the only control plane, and its VM has the only copy of etcd.\n` +
       `To change it without losing etcd, run ${proxOps('roll')}`,
   );
-}
-
-/** A run changes nothing in its plan, and passes current settings to the steps of its updates. */
-export function isOfARun(env: Environment): boolean {
-  const { planOnly, steps } = runContext(env);
-  return planOnly === true || steps !== undefined;
 }
 
 function guards({ access, settings }: OverridableInputs): boolean {

@@ -40,6 +40,12 @@ export function mergedContext(...contexts: RunContext[]): RunContext {
   return Object.assign({}, ...contexts, Object.keys(nodes).length > 0 && { nodes }) as RunContext;
 }
 
+/** A run changes nothing in its plan, and passes current settings to the steps of its updates. */
+export function isOfARun(env: Environment): boolean {
+  const { planOnly, steps } = runContext(env);
+  return planOnly === true || steps !== undefined;
+}
+
 function parsed(text: string): RunContext {
   let context: unknown;
   try {

@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Deployment } from '../../driver/engine/state/deployment';
 import { editStack, generations, talosVersions } from '../support/engine-cluster';
-import { isoLab } from '../support/handmade';
-import { HandmadeLab, QUICK } from '../support/handmade-lab';
+import { type HandmadeLab, QUICK } from '../support/handmade-lab';
 import { REPOSITORY } from '../support/stack-files';
+import { adoptedBy08 } from './adoptedCluster';
 import { installFrom } from './earlierCluster';
-import { checkoutOf, RELEASES } from './releases';
 
 const COMMENT = 'The search engine needs this.';
 
@@ -29,20 +28,7 @@ describe('a cluster that release 0.8.0 has adopted', function () {
   const assertKeepsVms = async () => assert.doesNotMatch(await lab.engine.pulumiSucceeds('preview'), /replace|delete/);
 
   before(async () => {
-    const earlier = await checkoutOf(RELEASES['0.8.0']);
-    lab = await HandmadeLab.start(142, (network) => {
-      const spec = isoLab(network);
-      Object.assign(spec.nodes[1]?.options ?? {}, { scsi1: 'local-lvm:10', rng0: 'source=/dev/urandom' });
-      return spec;
-    });
-    lab.engine.environment['PROX_OPS_TOOLS_FROM_PATH'] = '1';
-    installFrom(lab.engine, earlier);
-    // That release refuses a VM without cloud-init.
-    const policies = join(lab.engine.project, 'Pulumi.lab.policies.json');
-    writeFileSync(policies, JSON.stringify({ 'address-fixed': 'advisory' }));
-    await lab.adopt(0);
-    await lab.proxOps(0, 'up', '--yes');
-    rmSync(policies);
+    lab = await adoptedBy08();
     const heldBack = [{ machine: { sysctls: { 'vm.max_map_count': '262144' } } }];
     editStack(lab.engine, (file) => {
       const patches = Object.assign(file.createNode(heldBack), { commentBefore: COMMENT });

@@ -6,7 +6,7 @@ import { parseDocument } from 'yaml';
 import { savedAccess } from '../../config/run/savedAccess';
 import { readCertificate } from '../../driver/features/init/certificate';
 import { productionInventory } from '../../lab/inventory/production';
-import { editStack } from '../support/engine-cluster';
+import { editStack, setKey } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
 import { testNetwork } from '../support/network';
 import { REPOSITORY } from '../support/stack-files';
@@ -16,6 +16,8 @@ export const WORKERS = ['lab-work-1', 'lab-work-2', 'lab-work-3', 'lab-work-4'] 
 export const SAVED = '.prox-ops/stacks/lab';
 /** Who has run `init` does not set these. */
 const SAVED_VARIABLES = ['PULUMI_BACKEND_URL', 'PULUMI_CONFIG_PASSPHRASE_FILE', 'PROXMOX_VE_API_TOKEN'];
+const TOMORROW = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10);
+export const SKIP_POLICIES = ['--skip-policies', `${TOMORROW}: the first roll after the update checks them`];
 
 type Size = Partial<Record<'controlPlanes' | 'workers', number>>;
 
@@ -72,6 +74,7 @@ export class EarlierCluster {
     if (this.format === 1) {
       const text = readFileSync(join(__dirname, 'stack.yaml'), 'utf8');
       writeFileSync(stackFile, text.replaceAll('127.0.', `127.${network.base}.`));
+      for (const node of WORKERS.slice(workers)) setKey(this.engine, `nodes.${node}`, undefined);
     } else {
       const { PROXMOX_VE_ENDPOINT: endpoint = '', PROXMOX_VE_API_TOKEN: token = '' } = lab.processEnvironment();
       const { fingerprint256 } = (await readCertificate(new URL(endpoint).origin)).certificate;
@@ -94,6 +97,17 @@ export class EarlierCluster {
     this.set(['rollout'], { healthPasses: 1, nodeReadyTimeout: 90, evictUnmanagedPods: true });
   }
 
+  /** Lets the earlier release build the cluster from slot a. Slot b has the next minor release of Talos. */
+  async build(size: Size = {}): Promise<void> {
+    this.install('earlier');
+    await this.describe(size);
+    await this.succeeds('release', 'v1.13.9');
+    this.set(['releases', 'active'], 'a');
+    // It does not wait for the API server before it creates objects in Kubernetes.
+    if (this.format === 1) this.set(['addons'], { driverAccess: false });
+    await this.succeeds('up', ...SKIP_POLICIES);
+  }
+
   /** Sets a key of the stack file. */
   set([section, ...path]: string[], value: unknown): void {
     editStack(this.engine, (document) => document.setIn(['config', `prox-ops:${section}`, ...path], value));
@@ -101,8 +115,11 @@ export class EarlierCluster {
 
   /** Runs a program with only the variables that a user of this format has. */
   run(...command: string[]): Promise<Finished> {
-    const unset = this.format === 1 ? [] : SAVED_VARIABLES.flatMap((name) => ['-u', name]);
-    return this.engine.runWith({}, 'env', ...unset, ...command);
+    return this.engine.runWith({}, 'env', ...this.unset().flatMap((name) => ['-u', name]), ...command);
+  }
+
+  private unset(): string[] {
+    return this.format === 1 ? [] : SAVED_VARIABLES;
   }
 
   /** Runs `prox-ops` of the installed release. */
@@ -112,7 +129,7 @@ export class EarlierCluster {
 
   /** Starts `prox-ops` of the installed release, and does not wait for it. */
   begin(...args: string[]): ChildProcess {
-    const unset = Object.fromEntries(SAVED_VARIABLES.map((name) => [name, undefined as never]));
+    const unset = Object.fromEntries(this.unset().map((name) => [name, undefined as never]));
     return this.engine.start(process.execPath, [join(this.installed, 'driver/bin/prox-ops.js'), ...args], unset);
   }
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { cordoned, generations, powerCut, runPod } from '../support/engine-cluster';
-import { EarlierCluster, SAVED, WORKERS } from './earlierCluster';
+import { EarlierCluster, SAVED, SKIP_POLICIES, WORKERS } from './earlierCluster';
 import type { Release } from './releases';
 import { isOwnershipTag } from '@prox-ops/operations/clients/proxmox/ownershipTag';
 import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
@@ -14,10 +14,8 @@ const [INTERRUPTED, WITHOUT_UP, BY_PULUMI, AFTER_UP] = WORKERS;
 /** What Pulumi may change without an effect on a machine. */
 const ONLY_IN_STATE = ['deleteUnreferencedDisksOnDestroy', 'purgeOnDestroy', 'timeouts'];
 const ARCHIVE = ['archive.age', '--passphrase-file', 'archive-passphrase'] as const;
-const TOMORROW = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10);
 /** The earlier release must still read the stack file. */
 const NO_WATCH = ['--set', 'rollout.watchTime=0', '--set', 'rollout.firstWatchTime=0'];
-const FAST = ['--skip-policies', `${TOMORROW}: the first roll after the update checks them`];
 
 interface PreviewStep {
   op: string;
@@ -44,13 +42,7 @@ export function testUpdateFrom(release: Release): void {
 
   before(async () => {
     cluster = await EarlierCluster.start(release);
-    cluster.install('earlier');
-    await cluster.describe();
-    await cluster.succeeds('release', 'v1.13.9');
-    cluster.set(['releases', 'active'], 'a');
-    // It does not wait for the API server before it creates objects in Kubernetes.
-    if (format === 1) cluster.set(['addons'], { driverAccess: false });
-    await cluster.succeeds('up', ...FAST);
+    await cluster.build();
     await cluster.succeeds('secrets', 'export', 'secrets-copy.yaml');
     if (archives) {
       writeFileSync(join(cluster.engine.project, ARCHIVE[2]), 'the passphrase of a test', { mode: 0o600 });
@@ -137,7 +129,7 @@ export function testUpdateFrom(release: Release): void {
     cluster.engine.lab.faults.set('pod-never-terminates', INTERRUPTED);
     let ended: string | undefined;
     const running = cluster
-      .proxOps('roll', '--yes', '--nodes', INTERRUPTED, ...FAST)
+      .proxOps('roll', '--yes', '--nodes', INTERRUPTED, ...SKIP_POLICIES)
       .then(({ output }) => (ended = output));
     while (ended === undefined && !(await cordoned(cluster.engine, INTERRUPTED))) await sleep(20);
     assert.equal(ended, undefined);
@@ -160,7 +152,7 @@ export function testUpdateFrom(release: Release): void {
 
   it('keeps its VMs in an `up`, after which the state has only current provider code', async () => {
     const before = generations(cluster.engine);
-    await cluster.succeeds('up', ...FAST);
+    await cluster.succeeds('up', ...SKIP_POLICIES);
     assert.deepEqual(generations(cluster.engine), before);
     const unmarked = cluster.engine.lab.parts.proxmox.site.vms
       .all()
@@ -175,7 +167,6 @@ export function testUpdateFrom(release: Release): void {
     for (const text of code) assert.match(text, /^exports\.handler = .*Provider\(.*\);$/);
   });
 
-  // The gate leaves these out, by this title.
   describe('once its state is migrated', () => {
     it('keeps the data disk in a bare `pulumi up`', async () => {
       cluster.set(['nodes', BY_PULUMI, 'release'], 'b');
@@ -189,7 +180,7 @@ export function testUpdateFrom(release: Release): void {
     if (format === 1)
       it('keeps the VM of a node that gets more memory', async () => {
         cluster.set(['nodes', AFTER_UP, 'hardware'], { memory: 2560 });
-        await replacesAndKeepsData([], () => roll(AFTER_UP, ...FAST));
+        await replacesAndKeepsData([], () => roll(AFTER_UP, ...SKIP_POLICIES));
         assert.equal(cluster.vm(AFTER_UP).memory, 2560 * 2 ** 20);
       });
 
@@ -201,7 +192,7 @@ export function testUpdateFrom(release: Release): void {
           (await cluster.pulumi('up', '--yes', '--skip-preview')).output,
           /would not get its data disk .* because VM \d+ owns it/,
         );
-      await replacesAndKeepsData([AFTER_UP], () => roll(AFTER_UP, ...FAST, '--strategy', 'replace'));
+      await replacesAndKeepsData([AFTER_UP], () => roll(AFTER_UP, ...SKIP_POLICIES, '--strategy', 'replace'));
     });
   });
 }

@@ -30,7 +30,7 @@ const SUITES = {
   package: ['--bail', ...WITH_TOOLS, all('package')],
   'data-loss': [...WITH_TOOLS, all('dataLoss')],
   compat: COMPAT,
-  'last-release': [...COMPAT, '--ignore', 'test/compat/{adopted*,format*,release0.[3-9]}.test.ts'],
+  'last-release': [...COMPAT, '--ignore', 'test/compat/{adopted0.8,format1}.test.ts'],
   'real-rollout': ['--exit', ...WITH_TOOLS, 'test/real/rollout.test.ts'],
 };
 

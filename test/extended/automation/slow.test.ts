@@ -37,11 +37,8 @@ describe('npm run test:slow', () => {
   it('runs every suite once, and only one with real machines at a time', () => {
     const { status, stdout } = slow({});
     // The last release is part of the gate.
-    const releases = files
-      .flatMap((file) => /^(compat\/(?:format|release).+)\.test\.ts$/.exec(file)?.[1] ?? [])
-      .sort()
-      .slice(0, -1);
-    const all = [...suites, ...releases, 'compat/adopted0.8', 'lab', 'image', 'vm', 'mutations', 'proxmox', 'renovate'];
+    const releases = ['compat/format1', 'compat/adopted0.8'];
+    const all = [...suites, ...releases, 'lab', 'image', 'vm', 'mutations', 'proxmox', 'renovate'];
     assert.equal(status, 0, stdout);
     assert.deepEqual(stdout.match(/^\S+(?= +\d+:\d\d {2}passed$)/gm)?.sort(), all.sort());
     assert.ok(stdout.endsWith(`\n${2 * all.length} passed, 0 failed\n`), stdout);

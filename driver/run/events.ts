@@ -1,4 +1,4 @@
-import { EFFECTS, TOPICS } from '@prox-ops/operations/runtime/findings/finding';
+import { EFFECTS, type Finding, TOPICS, type WayOut, type Ways } from '@prox-ops/operations/runtime/findings/finding';
 import { DETAILS } from '@prox-ops/operations/runtime/contract/progress';
 import { z } from 'zod';
 import { ALL_PHASES } from './phases';
@@ -73,6 +73,10 @@ const finding = z.object({
   effect: z.enum(EFFECTS).exactOptional().describe('the cost that it reports'),
   lost: z.array(z.string()).exactOptional().describe('the names by which rollout.expendableVolumes accepts a loss'),
   workload: z.string().exactOptional().describe('the application that is down'),
+  brokenNode: z.string().exactOptional().describe('the node to fix or replace'),
+  ways: z.custom<Ways>().exactOptional().describe('how to keep or revert a manual change'),
+  next: z.custom<WayOut>().exactOptional().describe('the remedy, with its edits and commands'),
+  cause: z.custom<NonNullable<Finding['cause']>>().exactOptional().describe('the diagnosis that it follows from'),
 });
 
 const actor = z.object({

@@ -13,6 +13,7 @@ import {
 import { refuseDeletedVm, refuseInterrupted, refuseUnreadLease } from './interrupted.js';
 import { join, leave, removeNode, taint } from './steps.js';
 import { noteLeft, noteSuccessor, refuseWithoutSuccessor, successorOf } from './successors.js';
+import { noteWaivers, withCurrentWaivers } from './waivers.js';
 import { refuseBareDestroy } from '../runtime/contract/teardown.js';
 import type { StepDeps } from '../step/step.js';
 import { STEP } from '../runtime/contract/table.js';
@@ -60,7 +61,7 @@ export function lifecycleProvider(
       withoutTrace(async () => {
         refuseBareDestroy(inputs.access.clusterName, deps?.env, deps?.processes);
         refuseWithoutSuccessor(inputs.node);
-        await leave(step, inputs, { ...ctx, ...successorOf(inputs.node) }, deps);
+        await leave(step, withCurrentWaivers(inputs), { ...ctx, ...successorOf(inputs.node) }, deps);
         if (step === STEP.NodeReady) noteLeft(inputs.node.name);
       }),
   });
@@ -111,6 +112,7 @@ export function identityProvider(): Provider<IdentityInputs> {
       withoutTrace(async () => {
         const devices = news.devices && { next: news.devices, former: describedDevices(olds) };
         noteSuccessor({ node: news.node, noNewVm: news.noNewVm, needs: news.needs, devices });
+        noteWaivers(news.settings);
         await refuseInterrupted(olds);
         await refuseDeletedVm(olds);
         return diffIdentity(olds, news);

@@ -3,7 +3,7 @@ import type { Settings } from '../contract/contract.js';
 import { shellWord } from '../shellWord.js';
 import { type Finding, refuseBlockers } from './finding.js';
 import { LOSS_CODES } from './findingCodes.js';
-import { withSetting } from './remedy.js';
+import { proxOps, runningCommand, withSetting } from './remedy.js';
 import { person, withText } from './ways.js';
 
 type Acceptance = Pick<Settings, 'expendableVolumes'>;
@@ -39,8 +39,15 @@ export function decideLosses(findings: readonly Finding[], { expendableVolumes =
  */
 export function refuseLosses(findings: readonly Finding[], settings: Acceptance): Finding[] {
   const decided = decideLosses(findings, settings);
-  refuseBlockers(decided.filter(isLoss));
+  refuseBlockers(decided.filter(isLoss).map(withGentlerWay));
   return decided;
+}
+
+/** A direct `pulumi up` replaces a VM that a command would keep. Any drain loses an emptyDir. */
+function withGentlerWay(loss: Finding): Finding {
+  if (runningCommand().name !== undefined || loss.code === 'empty-dir-data-lost') return loss;
+  const gentler = `If the change is possible with the present VM, this keeps it: ${proxOps('roll')}`;
+  return { ...loss, next: person([gentler, loss.next?.text ?? []].flat().join('\n')) };
 }
 
 /** `*` does not match the colon, so a pattern for claims never accepts a directory, or a name like `emptyDir:shop/db`. */

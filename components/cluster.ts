@@ -5,6 +5,7 @@ import * as pulumi from '@pulumi/pulumi';
 import { named } from '@prox-ops/operations/runtime/words';
 import { load } from '../config/load';
 import { requestToAdopt } from '../config/migrations/adopted';
+import { readSharing } from '../config/run/copies';
 import { withRunChoices } from '../config/run/nodeChoices';
 import { narrowToTargets } from '../config/run/narrowing';
 import { planCluster, type ClusterPlan, type NodePlan } from '../config/plan';
@@ -72,9 +73,7 @@ export class Cluster extends PlannedCluster {
     const { config } = loaded;
     checkArguments(config.cluster.name, name, args, opts);
     const run = runContext();
-    // The driver asks for that itself, after it has finished the nodes of an earlier run.
-    const request = Object.keys(run).length === 0 ? requestToAdopt(config) : undefined;
-    if (request !== undefined) throw new pulumi.RunError(request);
+    if (Object.keys(run).length === 0) refuseDirectUpdate(config);
     const plan = withRunChoices(planCluster(config), run);
     const planned = { ...loaded, plan: narrowToTargets(plan, run.onlyNodes), beforeKubernetes: run.beforeKubernetes };
     super(config.cluster.name, planned, opts);
@@ -117,6 +116,12 @@ export class Cluster extends PlannedCluster {
     this.inKubernetes = { provider, ...(running && { deletedWith: running.bootstrap }) };
     return this.inKubernetes;
   }
+}
+
+/** The driver checks these itself, and first finishes the nodes of an earlier run. */
+function refuseDirectUpdate(config: StackConfig): void {
+  const refusal = readSharing(pulumi.getRootDirectory(), pulumi.getStack()).refusal ?? requestToAdopt(config);
+  if (refusal !== undefined) throw new pulumi.RunError(refusal);
 }
 
 /** Pulumi does not check the types of the program, and another name or parent would give every machine another URN. */

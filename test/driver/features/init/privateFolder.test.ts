@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { ID_FILE, privateFolder, snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import { savedAccess } from '../../../../config/run/savedAccess';
 import { requireBackend } from '../../../../driver/engine/project/backend';
+import { readSharing } from '../../../../config/run/copies';
 import { claimStack } from '../../../../driver/engine/project/copies';
 import { locateProject, type Project } from '../../../../driver/engine/project/project';
 import type { Dialog } from '../../../../driver/features/init/dialog';
@@ -128,6 +129,13 @@ describe('the private folder of a project', () => {
       );
       claimStack(projectAt('copy'));
       assert.throws(() => claimStack(projectAt('home')), /copy manages the cluster/);
+    });
+
+    it('gives the program the same refusal, for a direct pulumi up', () => {
+      assert.equal(readSharing(at('copy'), 'home').refusal, undefined);
+      writeFileSync(projectAt('copy').stackFile, 'config: { other: cluster }\n');
+      assert.match(readSharing(at('copy'), 'home').refusal ?? '', /This folder is a copy/);
+      assert.equal(readSharing(at('home'), 'home').refusal, undefined);
     });
 
     it('refuses a new stack of the same name in the copy', () => {

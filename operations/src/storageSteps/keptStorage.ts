@@ -72,14 +72,14 @@ export async function keptSystems(step: Step, again = false): Promise<string[]> 
     .map((system) => system.name);
   await recordProgress(step, { keeps });
   for (const system of systems.filter((one) => keeps.includes(one.name) && one.copies(name).length > 0))
-    step.report(describeKept(system, name));
+    step.report(describeKept(system, name, staysOnDataDisk(system, name, places) ? 'data disk' : 'machine'));
   return keeps;
 }
 
-function describeKept(system: StorageSystem, node: string): string {
+function describeKept(system: StorageSystem, node: string, keeper: string): string {
   const copies = system.copies(node);
   const bytes = sumBy(copies, (copy) => copy.bytes);
-  return `its data disk keeps ${counted(copies.length, 'copy', 'copies')} (${system.name}${bytes > 0 ? `, ${gib(bytes)}` : ''})`;
+  return `its ${keeper} keeps ${counted(copies.length, 'copy', 'copies')} (${system.name}${bytes > 0 ? `, ${gib(bytes)}` : ''})`;
 }
 
 /**

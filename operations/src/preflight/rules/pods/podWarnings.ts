@@ -11,8 +11,8 @@ import { person } from '../../../runtime/findings/ways.js';
 
 const { warning } = findingsAbout('scheduling');
 
-/** What the drains cost, once for each workload. */
-export function podWarnings(drains: Drain[]): Finding[] {
+/** What the drains cost, once for each workload. @param removed the nodes that do not come back. */
+export function podWarnings(drains: Drain[], removed: string[]): Finding[] {
   const evicted = drains.flatMap(({ evict }) => evict).filter((pod) => !isStorageDaemon(pod));
   const fittingNodes = new Map(drains.flatMap((drain) => [...drain.fits]));
   const workloadsWhere = (applies: (pod: Pod) => boolean): Pod[][] => [...byWorkload(evicted.filter(applies)).values()];
@@ -21,7 +21,7 @@ export function podWarnings(drains: Drain[]): Finding[] {
   return mergeByObject([
     ...(unmanaged.length > 0 ? [warnOfUnmanagedPods(unmanaged)] : []),
     ...workloadsWhere((pod) => drainOfDownPod.has(pod)).map((pods) =>
-      warnOfDowntime(pods, drainOfDownPod.get(pods[0]!)!),
+      warnOfDowntime(pods, drainOfDownPod.get(pods[0]!)!, removed),
     ),
     ...workloadsWhere((pod) => fittingNodes.get(pod)?.includes(pod.spec?.nodeName ?? '') === true).map(
       warnOfIgnoredCordon,
@@ -91,12 +91,13 @@ function warnOfUnmanagedPods(pods: Pod[]): Finding {
   });
 }
 
-function warnOfDowntime(pods: Pod[], drain: Drain): Finding {
+function warnOfDowntime(pods: Pod[], drain: Drain, removed: string[]): Finding {
   const node = nodeAndObjectOf(pods).node ?? 'its node';
+  const when = removed.includes(drain.node) ? `stay down once ${node} is removed` : `be down until ${node} is back`;
   return warningAbout(pods, 'workload-down', {
     effect: 'downtime',
     workload: workloadName(pods),
-    message: `${workloadName(pods)} will be down until ${node} is back, because ${whyPending(pods, drain)}.`,
+    message: `${workloadName(pods)} will ${when}, because ${whyPending(pods, drain)}.`,
   });
 }
 

@@ -49,7 +49,10 @@ export function workloadFindings(state: KubernetesState, { snapshot, rollout, dr
   return [
     ...each,
     ...ofHost.filter((found) => !each.some((one) => concerns(one, found) && one.severity === found.severity)),
-    ...podWarnings(drains),
+    ...podWarnings(
+      drains,
+      drains.flatMap(({ node, change }) => (change.action === 'remove' ? node : [])),
+    ),
     ...announcedAddressFindings(drains, state),
     ...volumeServerFindings(drains, state),
   ];

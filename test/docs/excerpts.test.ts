@@ -32,7 +32,12 @@ const EXCERPTS: Record<string, Excerpt> = {
     /restored in[^]*unknown flag/,
     /^prox-ops: [^]*prox-ops up/m,
   ],
-  rollback: ['rolled-back-rollout', 'roll', /the change has failed[^]*rolling back/, /rolled back in[^]*--clear/],
+  rollback: [
+    'rolled-back-rollout',
+    'roll --strategy replace',
+    /the change has failed[^]*rolling back/,
+    /rolled back in[^]*--clear/,
+  ],
   unfinished: ['failed-rollout', 'status', /┌[^]*prox-ops roll/],
   'no room': ['runbook-troubleshooting', 'replicas must move, and the pools are full: plan', BLOCKER],
   'no Talos': ['runbook-troubleshooting', 'talos-unreachable: verify', /✗ links/],

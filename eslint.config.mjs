@@ -82,9 +82,10 @@ const FLOORS = {
   ],
   'driver/rollout': [['common', 'silences'], ['node', 'guards', 'cluster'], ['methods'], ['commands']],
   'driver/features': [
-    ['adopt', 'orphans', 'power', 'secrets', 'verify'],
-    ['destroy', 'init', 'inspect'],
+    ['adopt', 'firstBuild', 'orphans', 'power', 'secrets', 'verify'],
+    ['init', 'inspect'],
     ['rebuild'],
+    ['destroy'],
     ['backup'],
     ['automation'],
   ],

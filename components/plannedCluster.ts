@@ -19,6 +19,7 @@ import { TalosNode, type JoinSteps } from './talosNode';
 import { TalosSecrets } from './talosSecrets';
 import { hasProxmox } from '../config/nodes/metal';
 import { dependAfter, type Prerequisite } from './after';
+import { refuseUnfinishedRebuild } from '../config/run/rebuildRecord';
 import { etcdGuard } from './lifecycle/etcdGuard';
 import { ownerGuards, type OwnerGuards } from './lifecycle/ownerGuards';
 import { guardedNode } from './nodeVm';
@@ -162,7 +163,9 @@ export class PlannedCluster extends Component<ClusterArgs> {
     const firstBuild = wantsAddOns(plan) ? new FirstBuild() : undefined;
     const awaited = (runContext().beforeBootstrap ?? []).flatMap((node) => this.talosNodes.get(node)?.configured ?? []);
     const asked = { first: targetOf(plan.first), controlPlanes: plan.controlPlanes.map(targetOf) };
-    const guard = etcdGuard(asked, this.access, forThisRun(config).rollout.nodeReadyTimeout);
+    const guard = etcdGuard(asked, this.access, forThisRun(config).rollout.nodeReadyTimeout, () =>
+      refuseUnfinishedRebuild(pulumi.getRootDirectory(), pulumi.getStack()),
+    );
     const bootstrapped = this.controlPlane.bootstrap(
       dependAfter(awaited, [this.first().configured]),
       guard,

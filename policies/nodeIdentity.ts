@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net';
 import { named } from '@prox-ops/operations/runtime/words';
 import { hostAddressProblem, isInSlot, reservedAddresses, templateSlots } from '../config/nodes/conditions';
-import { reservations, type Reservation } from '../config/nodes/reserved';
+import { reservations, type Reservation } from '../config/rules/reserved';
 import { networkContains, familyOf, parseNetwork, shortForm } from '../config/values/ip';
 import { cidr, mac } from '../config/shapes/scalars';
 import { isLeftAlone, stackFacts } from './support/facts';

@@ -5,17 +5,20 @@ import { awaitConfiguredMachine } from '@prox-ops/operations/node/ownMachine';
 import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import type { ClusterAccess, NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import * as pulumi from '@pulumi/pulumi';
-import { refuseUnfinishedRebuild } from '../../config/run/rebuildRecord';
 import { awaitOutput } from './settingsGuards';
 
-/** A hook that lets the provider bootstrap etcd only on the first control plane, and only if none has its data. @param timeout in seconds. */
+/**
+ * A hook that lets the provider bootstrap etcd only on the first control plane, and only if none has its data.
+ * @param timeout in seconds. @param refuseEmpty throws if etcd must come from a snapshot.
+ */
 export function etcdGuard(
   nodes: { first: NodeTarget; controlPlanes: NodeTarget[] },
   access: pulumi.Output<ClusterAccess>,
   timeout: number,
+  refuseEmpty: () => void,
 ): pulumi.ResourceHook {
   return new pulumi.ResourceHook('etcd-is-empty', async () => {
-    refuseUnfinishedRebuild(pulumi.getRootDirectory(), pulumi.getStack());
+    refuseEmpty();
     const { talosconfig, proxmoxEndpoint, proxmoxToken } = await awaitOutput(access);
     const talos = new TalosCli(talosconfig);
     await awaitEmptyEtcd(

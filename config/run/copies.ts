@@ -18,7 +18,7 @@ interface Sharing {
   refusal?: string;
 }
 
-/** How this folder stands to the one that has last changed the stack. */
+/** Compares this folder with the one that has last changed the stack. */
 export function readSharing(directory: string, stackName: string): Sharing {
   const { state, lastProject } = savedAccess(directory, stackName);
   // Copies share only a state that is outside the project. A job on this machine may bring another backend.

@@ -116,7 +116,7 @@ export const rollout = z
     etcdTimeout: seconds.default(600).describe('Seconds for an etcd member to leave, and for a new one to catch up.'),
     snapshotDirectory: text
       .default('.prox-ops/snapshots')
-      .describe('Directory for etcd snapshots. The default stands for `snapshots` in the private folder.'),
+      .describe('Directory for etcd snapshots. The default means `snapshots` in the private folder.'),
     healthTimeout: seconds.default(300).describe('Seconds without progress until all health checks must pass.'),
     healthCheckTimeout: seconds.default(30).describe('Seconds for one health check.'),
     healthPasses: whole(1).default(2).describe('Times in a row that each check must pass.'),

@@ -80,7 +80,7 @@ function writtenIn(text: string): Written {
   return written;
 }
 
-/** A star stands for any text without a colon, so a pattern for claims names nothing else. */
+/** A star matches any text without a colon, so a pattern for claims names nothing else. */
 function covers(entry: string, name: string): boolean {
   const pattern = entry.replace(/\/+$/, '').replaceAll(/[^\w*]/g, '\\$&');
   return new RegExp(`^${pattern.replaceAll(/\*+/g, '[^:]*')}$`).test(name);

@@ -41,7 +41,7 @@ export function leftOnOneHost(before: HostLayout, after: HostLayout, isNamed: (v
     const isOnAHost = copies.every(({ node, disk }) => after.places.get(node)?.isShared[disk] !== true);
     if (earlier < 2 || hostsOfCopies(copies, after) !== 1 || !isOnAHost || isNamed(volume)) return [];
     const nodes = [...new Set(copies.map(({ node }) => node))].join(', ');
-    return `the copies of ${volume} were on ${earlier} hosts, and are now on 1 (${nodes}), but nobody has named that loss`;
+    return `the copies of ${volume} were on ${earlier} hosts, and are now on 1 (${nodes}), but no one has named that loss`;
   });
 }
 

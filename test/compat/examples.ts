@@ -32,7 +32,7 @@ const UNUSUAL_TEXT = JSON.stringify({
   config: Object.fromEntries(Object.entries(sections).map(([key, value]) => [`prox-ops:${key}`, value])),
 });
 
-/** What a release's code makes of its own examples. That needs no cluster. */
+/** What a release's code renders for its examples. That needs no cluster. */
 export function examplesOf(
   version: string,
   checkout: string,

@@ -110,7 +110,7 @@ export class SimulatedSite implements Site {
       volumes(request),
     );
     if (request.longhorn) this.world.addLonghorn(longhornVolumes(request), request.longhorn);
-    // This Longhorn knows no hosts, so it may rebuild a copy next to the other one.
+    // This Longhorn has no zones, so it may rebuild a copy next to the other one.
     if (request.longhorn) this.file.edit('expendableVolumes: [', "expendableVolumes: ['oneHost:*', ");
     if (request.rook) this.world.addRook();
     const { config, plan } = this.file.read();

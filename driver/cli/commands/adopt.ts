@@ -23,7 +23,7 @@ import { claimStack } from '../../engine/project/copies';
 import { askAccess } from '../../features/init/access';
 import type { Dialog } from '../../features/init/dialog';
 import { keychainStep } from '../../features/init/keychain';
-import { choosePlace, privateFolderText } from '../../features/init/privateFolder';
+import { choosePlace, privateFolderText, privateFolderUndo } from '../../features/init/privateFolder';
 import { saveAccess } from '../../features/init/save';
 import { projectDirectory, scaffold } from '../../features/init/scaffold';
 import { Blocked, CommandError } from '../../run/exit';
@@ -95,7 +95,9 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<void> 
   };
   const written = dryRun
     ? []
-    : await withStackFileLock(project.stackFile, () => writeAdoption(project, adoption, { overwrite, prepare }));
+    : await withStackFileLock(project.stackFile, () =>
+        writeAdoption(project, adoption, { overwrite, prepare, undo: privateFolderUndo(directory) }),
+      );
   if (!dryRun) removeDraft(project);
   if (savesAccess) warn(privateFolderText(directory));
   const { nodes, creates } = adoption;

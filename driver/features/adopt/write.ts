@@ -17,7 +17,6 @@ import { savedAccess } from '../../engine/access/savedAccess';
 import { withSecretsProvider } from '../../engine/project/secretsProvider';
 import { exportState } from '../../engine/state/stateChange';
 import { CommandError } from '../../run/exit';
-import { privateFolderUndo } from '../init/privateFolder';
 import type { Adoption } from './adopt';
 import { encrypter } from './encrypt';
 import { withKeptSettings } from './keptSettings';
@@ -61,6 +60,8 @@ interface WriteOptions {
   overwrite: boolean;
   /** Makes the project and saves the access. @returns what it has written. */
   prepare: () => string[];
+  /** Reverts what `prepare` has written outside the project. */
+  undo: () => void;
 }
 
 /**
@@ -75,7 +76,7 @@ export async function writeAdoption(
     plaintexts,
     deployment,
   }: Pick<Adoption, 'stackFile' | 'patchFiles' | 'plaintexts' | 'deployment'>,
-  { overwrite, prepare }: WriteOptions,
+  { overwrite, prepare, undo }: WriteOptions,
 ): Promise<string[]> {
   const { directory, stackName, stackFile } = project;
   const { token, passphrase, backend } = savedAccess(directory, stackName);
@@ -88,7 +89,7 @@ export async function writeAdoption(
     join(directory, name),
   );
   const paths = [stackFile, copy, token, passphrase, backend, dirname(token), ...ofProject];
-  return orUndone(paths, privateFolderUndo(directory), async () => {
+  return orUndone(paths, undo, async () => {
     const written = [basename(stackFile), ...patchFiles.keys(), `the state of stack ${stackName}`, ...prepare()];
     writePatchFiles(directory, patchFiles);
     if (describesCluster(stackFile)) {

@@ -83,7 +83,7 @@ export function makePrivateFolder(directory: string, states: string[], place?: s
   return folder;
 }
 
-/** With the name of the project's folder, so that a person can tell whose it is. */
+/** With the name of the project's folder, so that a person can see whose it is. */
 function newId(directory: string): string {
   const name = /[a-z\d][\w-]{0,19}/i.exec(basename(directory))?.[0] ?? 'project';
   return `${name}-${randomBytes(6).toString('hex')}`;
@@ -101,7 +101,7 @@ export function privateFolderUndo(directory: string): () => void {
   };
 }
 
-/** Tells the owner where the keys are. */
+/** Says where the keys are. */
 export function privateFolderText(directory: string): string {
   const folder = privateFolder(directory);
   return hasKeysInProject(directory)

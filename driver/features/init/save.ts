@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { stringify } from 'yaml';
-import { mapping } from '../../../config/reading/values';
+import { listOf, mapping, valueAt } from '../../../config/reading/values';
 import { yamlValue } from '../../../config/reading/yaml';
 import { namedBackend, projectBackend, requireBackend } from '../../engine/project/backend';
 import { backendText, savedAccess } from '../../engine/access/savedAccess';
@@ -39,7 +39,8 @@ export async function refuseUsedState(project: Project): Promise<void> {
   const { directory, stackName, stackFile } = project;
   const { state } = savedAccess(directory, stackName);
   if (hasKeysInProject(directory) || !existsSync(state)) return;
-  if ((await stateWithoutCli(readableStack(project)))?.deployment.resources?.length)
+  const found = await stateWithoutCli(readableStack(project));
+  if (listOf(valueAt(found, ['deployment', 'resources'])).length > 0)
     throw new Blocked(
       `No new cluster can be described as stack ${stackName}, because ${state} has the state of an earlier one. ` +
         `Get ${basename(stackFile)} back from Git, or choose another name with --stack NAME.`,

@@ -22,7 +22,7 @@ export function judgeImages(found: Evidence, own: OwnedByStack): Leftover[] {
         ...leftover,
         verdict: 'stale',
         evidence: `${proof}; but another VM${image.shared ? ' or Proxmox cluster' : ''} may have had the id ${vmId}`,
-        remedy: `if you know whose it was, and nobody needs its data, remove it in Proxmox (${host}, ${storage}, VM Disks)`,
+        remedy: `if you know whose it was, and no one needs its data, remove it in Proxmox (${host}, ${storage}, VM Disks)`,
       };
     });
 }

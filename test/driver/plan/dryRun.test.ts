@@ -20,13 +20,14 @@ async function asked(
     requests.push(`${mode} ${address}`);
     return answer ? Promise.reject(answer) : Promise.resolve();
   };
+  const systemUuid = (address: string) => Promise.resolve(address);
   const state = {
     ofNode: () => [],
-    joinedNodes: () => Object.keys(releases).map((one) => ({ name: one, address: one, role: 'worker' })),
+    joinedNodes: () => Object.keys(releases).map((one) => ({ name: one, address: one, uuid: one, role: 'worker' })),
     releaseOf: (node: string) => ({ talos: releases[node] }),
   };
   const node = { name, role: 'worker', talos: 'v1.14.8', next };
-  await refuseInvalid({ applyConfiguration } as Talos, state as unknown as StackState, node, text);
+  await refuseInvalid({ applyConfiguration, systemUuid } as Talos, state as unknown as StackState, node, text);
   return requests;
 }
 

@@ -22,13 +22,14 @@ async function replacing(
     return answers[address] ? Promise.reject(answers[address]) : Promise.resolve();
   };
   const stored = { machineConfigurationInput: applied };
+  const systemUuid = (address: string) => Promise.resolve(address);
   const state = {
     ofNode: () => [{ type: CONFIGURATION_TYPE, inputs: stored, outputs: stored }],
-    joinedNodes: () => Object.keys(runs).map((name) => ({ name, address: name, role: 'worker' })),
+    joinedNodes: () => Object.keys(runs).map((name) => ({ name, address: name, uuid: name, role: 'worker' })),
     releaseOf: (node: string) => ({ talos: runs[node] }),
   } as unknown as StackState;
   const nodes = ['a', 'b'].map((name) => ({ name, role: 'worker' as const, to }));
-  const findings = await askBeforeDeletion({ applyConfiguration } as Talos, state, nodes, () =>
+  const findings = await askBeforeDeletion({ applyConfiguration, systemUuid } as Talos, state, nodes, () =>
     Promise.resolve(BEACON),
   );
   return { asked, found: findings.map(({ severity, code, object }) => `${severity} ${code} ${object}`), findings };

@@ -66,7 +66,7 @@ describe('safety monitor, I21: fewer hosts', () => {
 
   it("reports a replica that has moved to the other one's host, although the plan has warned of it", async () => {
     assert.deepEqual(await violationsOf(evacuate, [{ code: 'volume-on-fewer-hosts', object: 'resource pvc' }]), [
-      'the copies of pvc were on 2 hosts, and are now on 1 (n0, n3), but nobody has named that loss',
+      'the copies of pvc were on 2 hosts, and are now on 1 (n0, n3), but no one has named that loss',
     ]);
   });
 

@@ -26,7 +26,7 @@ describe('an accepted loss in a direct pulumi up', () => {
       const made = world.inputs('w1', metal && { metal, name: 'other' });
       return { ...made, settings: { ...made.settings, expendableVolumes } };
     };
-    const identities = [inputs(stored, true), inputs(inStackFile, true)] as [IdentityInputs, IdentityInputs];
+    const identities = [inputs(stored, true), inputs(inStackFile, true)] as unknown as [IdentityInputs, IdentityInputs];
     // A preview does not ask the cluster for its lease.
     Object.assign(process.env, runEnvironment({ planOnly: true }));
     await identityProvider()

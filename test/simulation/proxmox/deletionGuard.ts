@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Witnesses } from '@prox-ops/operations/deletion/check';
 import { deletionGuardProvider, type GuardDeps, type GuardInputs } from '@prox-ops/operations/lifecycle/deletionGuard';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import { findInCluster } from '@prox-ops/operations/vm/inCluster';
@@ -20,7 +19,7 @@ export function witnessesOf(
   const cluster = { connect: () => Promise.resolve(session), controlPlanes, leaseNamespace: '' };
   return {
     api: session.proxmox.writer,
-    talos: session.talos as unknown as Witnesses['talos'],
+    talos: session.talos,
     askCluster: (vm, isConfigured) => findInCluster(cluster, vm, isConfigured),
     owner,
   };

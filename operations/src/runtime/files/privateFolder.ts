@@ -14,7 +14,7 @@ export interface ProjectId {
   id: string;
   /** Where the owner wants it instead of XDG_STATE_HOME. */
   place?: string | undefined;
-  /** The stacks whose state is in that folder. No other backend stands in for it. */
+  /** The stacks whose state is in that folder. No other backend is used instead. */
   states: string[];
 }
 

@@ -87,7 +87,7 @@ export function remedyText(remedy: Remedy, command = runningCommand(), node = 'N
   const same = 'run the same command again';
   const run = (words: string): string => `run ${proxOps(words, command)}`;
   const resume = resumes(command) && !command.resumeFlags ? same : run('roll');
-  // The same command would replace the finished nodes again, or count its --max-nodes anew.
+  // The same command would replace the finished nodes again, or count its --max-nodes from zero.
   const rest = command.resumeFlags && `run ${forSameNodes('roll', command)}`;
   const retry = rest ?? same;
   const restart = offers(command, 'abort') ? `${run(`abort ${node}`)}\nThen ${rest ?? resume}` : resume;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { privateFolderUndo } from '../../../../driver/features/init/privateFolder';
 import { writeAdoption } from '../../../../driver/features/adopt/write';
 import { saveAccess } from '../../../../driver/features/init/save';
 import { scaffold } from '../../../../driver/features/init/scaffold';
@@ -27,7 +28,10 @@ describe('adopt: writing the result', () => {
       saveAccess(project, 'token');
       return scaffold(directory);
     };
-    await assert.rejects(writeAdoption(project, adoption, { overwrite: true, prepare }), /No backend is set/);
+    await assert.rejects(
+      writeAdoption(project, adoption, { overwrite: true, prepare, undo: privateFolderUndo(project.directory) }),
+      /No backend is set/,
+    );
     const found = readdirSync(directory).map((name) => [name, readFileSync(join(directory, name), 'utf8')]);
     assert.deepEqual(Object.fromEntries(found), files);
     assert.deepEqual(readdirSync(join(home.directory, 'prox-ops/projects')), []);

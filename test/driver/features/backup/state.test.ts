@@ -30,7 +30,15 @@ const cluster = entry(undefined, 'prox-ops:cluster:Cluster', 'home');
 const shared = entry(cluster, 'prox-ops:cluster:Shared', 'shared');
 const node = entry(cluster, 'prox-ops:node:TalosNode', 'w1');
 const provider = entry(cluster, 'pulumi:providers:kubernetes', 'applications');
-const VM = { vmId: 101, name: 'w1', nodeName: 'pve', cpu: { cores: 2 }, memory: { dedicated: 4096 } };
+const VM = {
+  vmId: 101,
+  name: 'w1',
+  nodeName: 'pve',
+  cpu: { cores: 2 },
+  memory: { dedicated: 4096 },
+  deleteUnreferencedDisksOnDestroy: false,
+  purgeOnDestroy: false,
+};
 const vm = entry(node, VM_TYPE, 'w1-vm', {
   ...VM,
   clone: { vmId: 900 },

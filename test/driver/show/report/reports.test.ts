@@ -141,7 +141,7 @@ describe('driver/show/report', () => {
     const old =
       '{"v":1,"run":"r","at":"2026-11-21T12:00:00Z","type":"node.finished","node":"w1","ms":1,"outcome":"held"}';
     assert.deepEqual(parseEvents(old, 'x')[0], { ...JSON.parse(old), outcome: 'locked' });
-    assert.throws(() => parseEvents('{"v":2,"type":"run.opened"}', 'x'), /x: .*version 1.* 2/);
+    assert.throws(() => parseEvents('{"v":2,"type":"run.opened"}', 'x'), /x: .*format 2.* up to 1/);
     assert.throws(
       () => parseEvents('{"v":1,"run":"r","at":"2026-11-21T12:00:00Z","type":"notice"}', 'x'),
       /line 1: subject/,

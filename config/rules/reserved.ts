@@ -1,7 +1,7 @@
 import { holderId } from '@prox-ops/operations/dataDisk/holder';
 import { planCluster } from '../plan';
 import type { StackConfig } from '../schema';
-import { templateSlots } from './conditions';
+import { templateSlots } from '../nodes/conditions';
 
 /** VM ids from `first` to `last`, or an address. */
 export type Reservation = { owner: string } & ({ first: number; last: number } | { address: string });

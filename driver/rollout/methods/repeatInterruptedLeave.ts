@@ -38,7 +38,8 @@ export async function repeatLeftSteps(
   const { config, inputs, planned } = await nodeInputs(stack, name, state);
   const successor = targetOf(planned);
   const node = ownerOfVm(progress) ?? inputs.node;
-  const wantsDataDisk = resources.some(({ type }) => type === DATA_DISK_TYPE) && node.host === planned.host;
+  const hadDataDisk = resources.some(({ type }) => type === DATA_DISK_TYPE);
+  const wantsDataDisk = hadDataDisk && planned.dataDisks.length > 0 && node.host === planned.host;
   const options = stepOptions(run, name, tracker);
   const command = runningCommand(options.deps?.env);
   const env = { ...options.deps?.env, ...runEnvironment({ command, steps: { settings: inputs.settings } }) };

@@ -151,7 +151,9 @@ describe('a rollout with a deadline', () => {
     );
     assert.deepEqual(changed(), []);
     await site.expect(0, start({ ...unattended, nodes: ['w2'], failedReleases: [{ ...failed, talos: 'v1.12.9' }] }));
-    await site.expect(0, start({ failedReleases: [failed] }));
+    // It changes w3, and then reports the node that the rollback holds.
+    await site.expect(2, start({ failedReleases: [failed] }));
+    assert.match(site.message, /holds w1 on an older release/);
     assert.deepEqual(changed(), ['w3']);
   });
 });

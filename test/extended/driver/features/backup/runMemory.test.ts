@@ -55,7 +55,6 @@ describe('what a run leaves for a run on another machine', () => {
 
   it('notes the second rollback of a node from the same release', async () => {
     const noted = async () => (await failedReleasesNote(project).read())?.map(({ isRepeated }) => isRepeated);
-    await forgetFailures(project, node);
     await job(startRollback, false);
     assert.deepEqual(await noted(), [undefined]);
     await job(startRollback, false);

@@ -20,7 +20,7 @@ export function exitCodeOfStatus(
 ): ExitCode {
   if (
     drifts.length + held.length > 0 ||
-    causes.some(({ isDown }) => isDown) ||
+    causes.some(({ cause }) => cause.isDown) ||
     situation !== undefined ||
     hasNodeOut(state.lease)
   )

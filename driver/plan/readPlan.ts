@@ -106,7 +106,7 @@ function refuseBeforeAdoption(known: Known, nodes: PlannedNode[]): void {
 function curesFirst(pending: PlannedNode[], machines: Comparison | undefined): PlannedNode[] {
   const cured = pending.filter(
     ({ name }) =>
-      machines?.causes.some(({ kind, node }) => kind === 'pressure' && node === name) &&
+      machines?.causes.some(({ cause, node }) => cause.kind === 'pressure' && node === name) &&
       machines.facts.nodes.some(({ member }) => member.name === name && member.gains?.length),
   );
   if (cured.length === 0) return pending;

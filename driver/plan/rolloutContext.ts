@@ -24,7 +24,7 @@ import type { StackLock } from '../engine/locks/store';
 import { readState, type StackState } from '../engine/state/state';
 import { Blocked, CommandError } from '../run/exit';
 import { stackConfig } from '../stack/stackFile';
-import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import { compareCluster, type Comparison, type Depth } from './drift/compare';
 import type { TokenAccess } from './privileges';
 import { backendPorts, clusterPorts } from '../engine/access/ports';
@@ -49,7 +49,7 @@ export interface RolloutContext {
   /** What the snapshot has read, for `compareMachines`. */
   configurations?: ReadConfigurations;
   /** Set by `compareMachines`. */
-  causes?: Cause[];
+  causes?: Diagnosed[];
   /** Also set by `compareMachines`, if the Kubernetes API answers. */
   machines?: Comparison;
 }

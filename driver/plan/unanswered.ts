@@ -3,7 +3,7 @@ import { findingsAbout, type Finding } from '@prox-ops/operations/runtime/findin
 import { howToAccept } from '@prox-ops/operations/runtime/findings/remedy';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import type { StackConfig } from '../../config/schema';
-import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import { blocks } from '@prox-ops/operations/diagnosis/gates';
 
 const { blocker, warning } = findingsAbout('node');
@@ -13,7 +13,7 @@ const { blocker, warning } = findingsAbout('node');
  * waiver gets past. @param question completes "cannot show".
  */
 export function unanswered(
-  { config, causes = [] }: { config: StackConfig; causes?: Cause[] | undefined },
+  { config, causes = [] }: { config: StackConfig; causes?: Diagnosed[] | undefined },
   node: string,
   question: string,
   found: string,
@@ -21,7 +21,7 @@ export function unanswered(
 ): Finding[] {
   const isAccepted = config.rollout.acceptMissing.includes(unreachableNodeSubject(node));
   const isBlocker = isChanged && !isAccepted;
-  const explains = (cause: Cause): boolean =>
+  const explains = (cause: Diagnosed): boolean =>
     blocks(cause, { command: 'roll', changes: [{ name: node, needs: ['host'] }] }) &&
     (cause.node === node || (cause.node === undefined && !isBlocker));
   if (causes.some(explains)) return [];

@@ -1,4 +1,10 @@
-import { EFFECTS, type Finding, TOPICS, type WayOut, type Ways } from '@prox-ops/operations/runtime/findings/finding';
+import {
+  EFFECTS,
+  type PublishedFinding,
+  TOPICS,
+  type WayOut,
+  type Ways,
+} from '@prox-ops/operations/runtime/findings/finding';
 import { DETAILS } from '@prox-ops/operations/runtime/contract/progress';
 import { z } from 'zod';
 import { ALL_PHASES } from './phases';
@@ -76,7 +82,10 @@ const finding = z.object({
   brokenNode: z.string().exactOptional().describe('the node to fix or replace'),
   ways: z.custom<Ways>().exactOptional().describe('how to keep or revert a manual change'),
   next: z.custom<WayOut>().exactOptional().describe('the remedy, with its edits and commands'),
-  cause: z.custom<NonNullable<Finding['cause']>>().exactOptional().describe('the diagnosis that it follows from'),
+  cause: z
+    .custom<NonNullable<PublishedFinding['cause']>>()
+    .exactOptional()
+    .describe('the diagnosis that it follows from'),
 });
 
 const actor = z.object({

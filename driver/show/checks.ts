@@ -3,14 +3,14 @@ import { sentencesOf } from '@prox-ops/operations/cluster/check';
 import { mismatchText } from '@prox-ops/operations/runtime/errors';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { printable } from '../run/format';
-import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import { causeLines, warningLines } from './findings';
 
 const MARKS = { pass: '✓', fail: '✗', skipped: '-' } as const;
 
 /** One line for each check, and one for each further problem. @param how adds the source of each failure. */
 export function checksText(
-  report: HealthReport & { node?: string; causes?: Cause[]; lacksApi?: true; warnings?: Finding[] },
+  report: HealthReport & { node?: string; causes?: Diagnosed[]; lacksApi?: true; warnings?: Finding[] },
   how = false,
 ): string {
   const { checks, node, summary, message, reasons = [], causes = [], warnings = [] } = report;

@@ -1,13 +1,15 @@
-import { mismatchText } from '@prox-ops/operations/runtime/errors';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import type { PreflightEvent } from '../run/publishedFindings';
 import { groupedBy, printable } from '../run/format';
-import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 
 /** A finding of a plan or of an event log. */
-export type ShownFinding = Omit<Finding, 'code' | 'node' | 'topic'> & { code?: string; node?: string | undefined };
+export type ShownFinding = Pick<
+  Finding,
+  'severity' | 'object' | 'expected' | 'found' | 'next' | 'effect' | 'workload'
+> & { code?: string; node?: string | undefined; message?: string };
 
 /** The warnings of an event. */
 export function loggedWarnings({ warnings }: PreflightEvent): ShownFinding[] {
@@ -40,8 +42,8 @@ function forAnyNode(text: string, { node }: ShownFinding): string {
 
 /** The findings in the event log of an earlier release have no sentence. */
 function problemText(finding: ShownFinding): string {
-  const { node, object, message } = finding;
-  return message ?? `${node === undefined ? '' : `${node}: `}${object}: ${mismatchText(finding, 'check')}`;
+  const { node, object, message, expected, found } = finding;
+  return message ?? `${node === undefined ? '' : `${node}: `}${object}: expected ${expected}; found ${found}`;
 }
 
 /** The consequence and its cause, and below it what to do. */
@@ -81,8 +83,8 @@ export function onlyOnce(): (finding: ShownFinding) => boolean {
 }
 
 /** What is wrong, in the order in which it is put right. Several nodes on one host may have the same cause. */
-export function causeLines(causes: readonly Cause[]): string[] {
-  const alike = groupedBy(causes, ({ way }) => way.text);
+export function causeLines(causes: readonly Diagnosed[]): string[] {
+  const alike = groupedBy(causes, ({ next }) => next.text);
   return [...alike].flatMap(([way, same]) =>
     `${[...new Set(same.map(({ message }) => message))].join(' ')} ${way}`.split('\n').map(printable),
   );

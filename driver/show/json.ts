@@ -1,23 +1,12 @@
 import { pick } from 'es-toolkit/object/pick';
 import type { CheckReport, HealthReport } from '@prox-ops/operations/checks/runner';
 import type { Symptom } from '@prox-ops/operations/cluster/check';
-import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import type { NodeInProgress, RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
+import type { OutageCause } from '../run/results';
 
 /* What --json prints of internal objects. A field that is named here is a promise to scripts; any other field stays private. */
 
-const OF_CAUSE = [
-  'kind',
-  'layer',
-  'node',
-  'isDown',
-  'stopsApi',
-  'code',
-  'object',
-  'message',
-  'because',
-  'way',
-] as const;
 const OF_PROBLEM = [
   ...(['key', 'node', 'subject', 'text', 'message', 'remedy'] as const),
   ...(['curedBy', 'left', 'occasional', 'recovering', 'retry'] as const),
@@ -28,8 +17,6 @@ const OF_NODE_IN_PROGRESS = [
   ...(['pools', 'places', 'longhornDisks'] as const),
 ];
 
-/** Its `code` is open, because a later release adds codes. */
-export type CauseJson = Omit<Pick<Cause, (typeof OF_CAUSE)[number]>, 'code'> & { code: string };
 type ProblemJson = Pick<Symptom, (typeof OF_PROBLEM)[number]>;
 type NodeInProgressJson = Pick<NodeInProgress, (typeof OF_NODE_IN_PROGRESS)[number]>;
 
@@ -38,18 +25,24 @@ type FailedCheck = Extract<CheckOutcome, { outcome: 'fail' }>;
 type CheckJson = Omit<CheckReport, 'result'> & {
   result: Exclude<CheckOutcome, FailedCheck> | (Omit<FailedCheck, 'problems'> & { problems?: ProblemJson[] });
 };
-export type ChecksJson<T> = Omit<T, 'checks' | 'causes'> & { checks: CheckJson[]; causes?: CauseJson[] };
+export type ChecksJson<T> = Omit<T, 'checks' | 'causes'> & { checks: CheckJson[]; causes?: OutageCause[] };
 
 export type LeaseJson = Omit<RolloutLease, 'inProgress'> & {
   inProgress: NodeInProgressJson[];
 };
 
-export function causeJson(cause: Cause): CauseJson {
-  return pick(cause, OF_CAUSE);
+export function causeJson({ code, object, message, next, cause }: Diagnosed): OutageCause {
+  return {
+    ...pick(cause, ['kind', 'layer', 'node', 'isDown', 'stopsApi', 'because']),
+    code,
+    object,
+    message,
+    way: next,
+  };
 }
 
 /** The report of `health` or `verify`. */
-export function checksJson<T extends HealthReport & { causes?: Cause[] }>({
+export function checksJson<T extends HealthReport & { causes?: Diagnosed[] }>({
   checks,
   causes,
   ...rest

@@ -77,6 +77,7 @@ describe('text from the cluster in Markdown', () => {
       object: HOSTILE,
       expected: 'x',
       found: HOSTILE,
+      message: HOSTILE,
       next: { text: 'Y.' },
     };
     const blockers = [{ ...finding, severity: 'blocker' as const }];

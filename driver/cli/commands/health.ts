@@ -20,7 +20,7 @@ import { readState } from '../../engine/state/state';
 import { stackConfig } from '../../stack/stackFile';
 import { checksText } from '../../show/checks';
 import { projectFrom, type CommonOptions } from './options';
-import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import { type DiagnosedReport, diagnosedReport, withoutApi } from '../../features/verify/diagnosed';
 import type { Comparison } from '../../plan/drift/compare';
 import { diagnoseCluster } from '../../plan/drift/compareNow';
@@ -98,7 +98,8 @@ export async function readHealth(stack: ReadableStack, options: HealthOptions = 
   const awaitIt = planned ? awaitHealthy : awaitRestored;
   const diagnosed = async (): Promise<Comparison> => {
     const found = await diagnoseCluster(stack);
-    const isShown = (cause: Cause): boolean => [undefined, cause.node].includes(node) || !cause.node || cause.stopsApi;
+    const isShown = ({ cause }: Diagnosed): boolean =>
+      [undefined, cause.node].includes(node) || !cause.node || cause.stopsApi;
     return { ...found, causes: found.causes.filter(isShown) };
   };
   const before = await diagnosed();
@@ -109,7 +110,9 @@ export async function readHealth(stack: ReadableStack, options: HealthOptions = 
   const { causes } = wait && (before.causes.length > 0 || !checked.ok) ? await diagnosed() : before;
   const report = diagnosedReport(checked, causes);
   if (!planned) return report;
-  const hasLogs = !causes.some((one) => one.node === node && one.isDown && ['host', 'power'].includes(one.layer));
+  const hasLogs = !causes.some(
+    ({ cause }) => cause.node === node && cause.isDown && ['host', 'power'].includes(cause.layer),
+  );
   // Its requests to Kubernetes are not repeated while that is down.
   const reader = report.lacksApi ? await deps.connect({ ...access, down: true }, clock) : session;
   const logs =

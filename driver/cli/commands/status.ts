@@ -1,4 +1,4 @@
-import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import type { ClusterState } from '@prox-ops/operations/node/status';
 import { listed } from '@prox-ops/operations/runtime/errors';
@@ -147,7 +147,7 @@ export function statusText(status: StackStatus, situation: Situation | undefined
 }
 
 /** With this cause, not all nodes can be compared with the stack file. */
-function hidesNodes({ kind, isDown }: Cause): boolean {
+function hidesNodes({ cause: { kind, isDown } }: Diagnosed): boolean {
   return isDown || kind === 'state outdated';
 }
 
@@ -165,7 +165,9 @@ function staleLines(status: StackStatus, situation: Situation | undefined): stri
 
 function whyUnread({ unread, proxmoxTrouble, causes = [] }: StackStatus): string {
   const isExplained = (name: string): boolean =>
-    causes.some(({ node, layer }) => node === name || layer === 'proxmox' || (node === undefined && layer === 'talos'));
+    causes.some(
+      ({ cause: { node, layer } }) => node === name || layer === 'proxmox' || (node === undefined && layer === 'talos'),
+    );
   if (unread.every(isExplained)) return unreadText(unread);
   if (proxmoxTrouble === undefined) return `${unreadText(unread)} To see why: ${proxOps('verify')}`;
   return `No VM could be compared with the stack file: ${ended(proxmoxTrouble)} To see what to do: ${proxOps('plan')}`;

@@ -14,7 +14,7 @@ import { SECRETS_TYPE } from '../../engine/state/stateEntries';
 import { RecordFile } from '../../features/rebuild/record';
 import { namesInProgress } from '../../rollout/common/namesInProgress';
 import { stackConfig } from '../../stack/stackFile';
-import { type Cause, firstCause } from '@prox-ops/operations/diagnosis/cause';
+import { type Diagnosed, firstCause } from '@prox-ops/operations/diagnosis/cause';
 import { restoredText } from '@prox-ops/operations/diagnosis/quorum';
 import { apiTrouble } from '@prox-ops/operations/diagnosis/readFacts';
 import { causesOfUpgrade, diagnoseCluster } from '../../plan/drift/compareNow';
@@ -30,7 +30,7 @@ export interface Situation {
   /** The command, without `prox-ops`, and the words that introduce it. Absent: `causes` have the ways out. */
   next?: [purpose: string, command: string];
   /** Why the cluster is unreachable, or why a run has not finished. */
-  causes?: Cause[];
+  causes?: Diagnosed[];
   /** A further sentence. */
   note?: string;
   /** The Kubernetes API answers, so the nodes and the lease can be read. */
@@ -155,7 +155,7 @@ async function withoutApi(
   );
   if (!explains && !mayBeOff) return { kind: 'unreachable', cause };
   const { causes, facts } = await diagnoseCluster(stack, 'causes', { kubernetes: trouble, proxmox });
-  return controlPlanes.every(({ name }) => firstCause(causes, name)?.kind === 'vm stopped')
+  return controlPlanes.every(({ name }) => firstCause(causes, name)?.cause.kind === 'vm stopped')
     ? { kind: 'off', cause: `${subject} is off`, note: restoredText(facts), next: ['To start it', 'start'] }
     : { kind: 'unreachable', cause, causes };
 }

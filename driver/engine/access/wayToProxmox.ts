@@ -3,6 +3,6 @@ import type { UnreadFact } from '@prox-ops/operations/runtime/read';
 
 /** Waiting does not help if Proxmox refuses the token, or if its certificate is not trusted. */
 export function wayToProxmox(failure: UnreadFact | undefined): string {
-  const cause = failure && proxmoxCause(failure);
-  return cause && cause.kind !== 'proxmox silent' ? cause.way.text : 'Try again when Proxmox answers.';
+  const found = failure && proxmoxCause(failure);
+  return found && found.cause.kind !== 'proxmox silent' ? found.next.text : 'Try again when Proxmox answers.';
 }

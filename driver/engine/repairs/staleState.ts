@@ -5,9 +5,10 @@ import { ownerByTag } from '@prox-ops/operations/clients/proxmox/ownershipTag';
 import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { nodeOfHolder } from '@prox-ops/operations/dataDisk/holder';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { causesOf } from '@prox-ops/operations/diagnosis/causes';
 import { describeOutdatedState } from '@prox-ops/operations/diagnosis/clusterRows';
 import type { NewerRelease, UnknownVm } from '@prox-ops/operations/diagnosis/facts';
-import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findings/finding';
+import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';
@@ -30,8 +31,6 @@ import { proxmoxOf } from '../access/clients';
  * Only the VM counts, not what runs in it: a change in place reaches the machine before the state. And a VM that has what
  * the stack file wants is never a problem, because a run may have been killed before it wrote the state.
  */
-
-const { blocker } = findingsAbout('proxmox');
 
 interface KnownVm {
   vmId?: number;
@@ -68,7 +67,7 @@ export async function refuseStaleState(stack: Stack): Promise<void> {
   // The preflight asks Kubernetes about the VMs of the stack file.
   const unknown = unknownVms(state, config, rows, []);
   if (unknown.length === 0) return;
-  const { message, way } = describeOutdatedState([], unknown);
+  const { message, next: way } = describeOutdatedState([], unknown);
   throw new Blocked(`${message}\nNext: ${way.text}`);
 }
 
@@ -120,7 +119,7 @@ function knownVm(state: Pick<StackState, 'ofNode'>, node: string): KnownVm | und
 
 export function newerReleaseFinding(release: NewerRelease): Finding {
   const { node, of, found, recorded } = release;
-  const { code, message, way } = describeOutdatedState([release]);
+  const [outdated] = causesOf({ kubernetes: { value: [] }, nodes: [], newerReleases: [release] });
   const about = { node, object: of, expected: recorded, found: `${of} ${found}` };
-  return blocker(code, { ...about, message, next: way, cause: { kind: 'state outdated' } });
+  return { ...outdated!, ...about, severity: 'blocker' };
 }

@@ -15,7 +15,7 @@ import type { RunSession } from '../../run/session';
 import { blockerLines, refusalText } from '../../show/findings';
 import { stackConfig } from '../../stack/stackFile';
 import { changeAsUnit, type ShutdownUnit } from './unit';
-import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import type { UnknownVm } from '@prox-ops/operations/diagnosis/facts';
 import { causeFindings } from '@prox-ops/operations/diagnosis/gates';
 import { onHost } from '@prox-ops/operations/runtime/findings/ways';
@@ -122,13 +122,13 @@ async function diagnosisWithin({ stack, built }: PowerRun, seconds: number): Pro
   return found ?? undefined;
 }
 
-function outlastsStart({ way }: Cause): boolean {
-  return way.command?.[1] !== 'start';
+function outlastsStart({ next }: Diagnosed): boolean {
+  return next.command?.[1] !== 'start';
 }
 
 /** Starts the other VMs if a node cannot start, and does not wait for a cluster that cannot become healthy. @throws CommandError. */
-async function startAroundCauses(run: PowerRun, method: ClusterPower, causes: Cause[]): Promise<void> {
-  const nodes = causes.flatMap(({ node, isDown }) => (isDown ? (node ?? []) : []));
+async function startAroundCauses(run: PowerRun, method: ClusterPower, causes: Diagnosed[]): Promise<void> {
+  const nodes = causes.flatMap(({ cause: { node, isDown } }) => (isDown ? (node ?? []) : []));
   const findings = causeFindings(causes.filter(outlastsStart), {
     command: 'start',
     changes: nodes.map((name) => ({ name })),
@@ -141,7 +141,7 @@ async function startAroundCauses(run: PowerRun, method: ClusterPower, causes: Ca
   );
   if (blockers.length === 0) return;
   const held = blockers.flatMap(({ node }) => node ?? []);
-  if (causes.every(({ kind, node = '' }) => kind !== 'vm stopped' || held.includes(node)))
+  if (causes.every(({ cause, node = '' }) => cause.kind !== 'vm stopped' || held.includes(node)))
     throw new Blocked(refusalText(blockers));
   const result = await method.startVms(held).then(() => 'The other VMs run now.', messageOf);
   throw new CommandError(

@@ -1,11 +1,11 @@
 import { type HealthReport, summariseChecks } from '@prox-ops/operations/checks/runner';
 import { type Check, fail } from '@prox-ops/operations/cluster/check';
-import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import type { Comparison } from '../../plan/drift/compare';
 
 /** The report of `health` or `verify`, with the causes of what fails. */
-export type DiagnosedReport = HealthReport & { causes?: Cause[]; lacksApi?: true };
+export type DiagnosedReport = HealthReport & { causes?: Diagnosed[]; lacksApi?: true };
 
 /** The report of `verify`. Its warnings do not make it fail. */
 export type Verification = DiagnosedReport & { warnings?: Finding[] };
@@ -13,8 +13,10 @@ export type Verification = DiagnosedReport & { warnings?: Finding[] };
 type Diagnosis = Pick<Comparison, 'facts' | 'causes'>;
 
 /** A node that is down fails the report, also before Kubernetes has noticed it. */
-export function diagnosedReport(report: HealthReport, causes: Cause[]): DiagnosedReport {
-  return causes.length === 0 ? report : { ...report, ok: report.ok && !causes.some(({ isDown }) => isDown), causes };
+export function diagnosedReport(report: HealthReport, causes: Diagnosed[]): DiagnosedReport {
+  return causes.length === 0
+    ? report
+    : { ...report, ok: report.ok && !causes.some(({ cause }) => cause.isDown), causes };
 }
 
 /** The report while the Kubernetes API is down, when each check would only wait for its timeout. Undefined while it answers. */

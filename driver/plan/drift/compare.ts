@@ -4,7 +4,7 @@ import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { type TalosCli, TalosError } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
-import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import {
   type DiagnosisFacts,
   guestOf,
@@ -47,7 +47,7 @@ import { readingOnce } from '../readOnce';
 export interface Comparison {
   facts: DiagnosisFacts;
   /** What is wrong, in the order in which it is put right. */
-  causes: Cause[];
+  causes: Diagnosed[];
   /** Of the nodes that have joined, by name. They have secrets. */
   sides: Map<string, Sides>;
   drifts: Drift[];

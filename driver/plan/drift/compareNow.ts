@@ -1,4 +1,4 @@
-import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import type { Lists } from '@prox-ops/operations/diagnosis/facts';
 import { listNodes } from '@prox-ops/operations/diagnosis/readFacts';
 import { connectKubernetes } from '../../engine/access/access';
@@ -21,9 +21,9 @@ export async function compareNow(stack: ReadableStack, what: Depth): Promise<Com
 }
 
 /** Why an upgrade cannot simply be run again. Empty if it can. */
-export async function causesOfUpgrade(stack: ReadableStack): Promise<Cause[]> {
+export async function causesOfUpgrade(stack: ReadableStack): Promise<Diagnosed[]> {
   const { causes } = await diagnoseCluster(stack);
-  return causes.filter(({ kind }) => kind === 'release does not boot' || kind === 'release reverted');
+  return causes.filter(({ cause: { kind } }) => kind === 'release does not boot' || kind === 'release reverted');
 }
 
 /** `compareCluster` within seconds, whatever is down. @throws CommandError without the stack file, the state or the credentials. */

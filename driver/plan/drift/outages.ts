@@ -1,4 +1,5 @@
-import { type Cause, firstCause } from '@prox-ops/operations/diagnosis/cause';
+import { type Diagnosed, firstCause } from '@prox-ops/operations/diagnosis/cause';
+import type { CauseKind } from '@prox-ops/operations/runtime/findings/causeKinds';
 import { causesOf, OF_OBSTACLE } from '@prox-ops/operations/diagnosis/causes';
 import {
   type DiagnosisFacts,
@@ -25,21 +26,21 @@ export function diagnoseDrifts(
   read: DiagnosisFacts,
   { changes, ofHosts, shown }: { changes: Drift[]; ofHosts: Drift[]; shown: boolean },
   compared: string[],
-): { facts: DiagnosisFacts; causes: Cause[]; drifts: Drift[] } {
+): { facts: DiagnosisFacts; causes: Diagnosed[]; drifts: Drift[] } {
   const facts = withObstacles(read, sortDrifts([...changes, ...ofHosts]));
   const causes = secrets.clean(causesOf(facts));
   const nodes = facts.nodes.filter(({ member }) => compared.includes(member.name));
   const outages = nodes.flatMap((node) => outagesOf(node, facts, causes));
-  const differences = withCauses(read, [...changes.map(explainedBy(causes)), ...(shown ? ofHosts : [])]);
+  const differences = withCauses(read, causes, [...changes.map(explainedBy(causes)), ...(shown ? ofHosts : [])]);
   return { facts, causes, drifts: sortDrifts([...differences, ...outages]) };
 }
 
 /** What another copy of the state has done looks like a manual change. Undoing it would downgrade the node. */
-function explainedBy(causes: Cause[]): (drift: Drift) => Drift {
-  const outdated = causes.find(({ kind }) => kind === 'state outdated');
+function explainedBy(causes: Diagnosed[]): (drift: Drift) => Drift {
+  const outdated = causes.find(({ cause }) => cause.kind === 'state outdated');
   return (drift) =>
     outdated && isManualChange(drift)
-      ? { ...drift, message: outdated.message, ways: { undo: outdated.way }, cause: { kind: outdated.kind } }
+      ? { ...drift, message: outdated.message, ways: { undo: outdated.next }, cause: outdated.cause }
       : drift;
 }
 
@@ -80,15 +81,16 @@ function withObstacles(facts: DiagnosisFacts, drifts: Drift[]): DiagnosisFacts {
 }
 
 /** Lets each such change name its cause. */
-function withCauses(facts: DiagnosisFacts, drifts: Drift[]): Drift[] {
+function withCauses(facts: DiagnosisFacts, causes: Diagnosed[], drifts: Drift[]): Drift[] {
   return drifts.map((drift) => {
     const node = obstructedBy(drift, drifts, facts);
-    return node === undefined ? drift : { ...drift, cause: { kind: OF_OBSTACLE[placeOf(drift)], node } };
+    const found = causes.find((one) => one.node === node && one.cause.kind === OF_OBSTACLE[placeOf(drift)]);
+    return found ? { ...drift, cause: found.cause } : drift;
   });
 }
 
 /** What was done in Proxmox, and the state of the VM. */
-const OUTAGES: Partial<Record<Cause['kind'], [action: ActionId, found: string]>> = {
+const OUTAGES: Partial<Record<CauseKind, [action: ActionId, found: string]>> = {
   'host removed': ['host-remove', 'unknown'],
   'host lost': ['host-remove', 'deleted'],
   'host offline': ['host-shutdown', 'unknown'],
@@ -102,10 +104,11 @@ const OUTAGES: Partial<Record<Cause['kind'], [action: ActionId, found: string]>>
 };
 
 /** The stack file cannot keep a node off, so there is only one way out: the first step for that node. */
-function outagesOf(node: NodeFacts, facts: DiagnosisFacts, causes: Cause[]): Drift[] {
+function outagesOf(node: NodeFacts, facts: DiagnosisFacts, causes: Diagnosed[]): Drift[] {
   const { name } = node.member;
-  const ways = { undo: firstCause(causes, name)?.way ?? { text: '' } };
-  return causes.flatMap(({ kind, node: own, because, message }): Drift | [] => {
+  const ways = { undo: firstCause(causes, name)?.next ?? { text: '' } };
+  return causes.flatMap(({ cause, message }): Drift | [] => {
+    const { kind, node: own, because } = cause;
     if (own !== name) return [];
     const about = {
       node: name,
@@ -113,7 +116,7 @@ function outagesOf(node: NodeFacts, facts: DiagnosisFacts, causes: Cause[]): Dri
       text: because ?? message,
       message,
       ways,
-      cause: { kind, node: name },
+      cause,
     } as const;
     if (kind === 'unregistered') return { ...about, setting: REGISTRATION, found: 'none', wanted: 'present' };
     const [action, found] = OUTAGES[kind] ?? [];

@@ -24,7 +24,7 @@ import { macsOf } from './compare';
 import { mainDocument } from './documents';
 import { withRetry } from '@prox-ops/operations/node/unlessDown';
 import { unanswered } from '../unanswered';
-import type { Cause as Diagnosed } from '@prox-ops/operations/diagnosis/cause';
+import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 
 const { blocker, warning } = findingsAbout('node');
 

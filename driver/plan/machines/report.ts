@@ -86,7 +86,7 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     const { action } = entries.find((one) => !changesSettings(one)) ?? entries[0] ?? {};
     const isConfigured = plan.remaining?.some((one) => one.node === node && one.type === CONFIGURATION_TYPE);
     // Kubernetes notices only after a minute that a VM is off.
-    const isOff = context.causes?.some((cause) => cause.node === node && cause.layer === 'power') === true;
+    const isOff = context.causes?.some(({ cause }) => cause.node === node && cause.layer === 'power') === true;
     const isReady = !isOff && nodes.some((one) => one.metadata.name === node && holds(one, 'Ready'));
     const isOut = lease?.inProgress.some((one) => one.node === node) === true;
     const gets = action ? RENEWALS[action] : isConfigured ? 'configuration' : undefined;

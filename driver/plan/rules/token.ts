@@ -19,7 +19,7 @@ export async function tokenFindings(token: string, config: StackConfig): Promise
 
 /** Exported for its test. */
 export function noAccess(error: ProxmoxError, token: string, endpoint: string): CommandError {
-  const { message, way } = proxmoxCause(unknownOf(error))!;
+  const { message, next: way } = proxmoxCause(unknownOf(error))!;
   return new Blocked(
     `${message} Its address is ${endpoint}, and the token is ${token.split('=')[0] ?? ''}.\nNext: ${way.text}`,
   );

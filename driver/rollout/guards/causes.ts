@@ -1,4 +1,4 @@
-import { type Cause, findingOf } from '@prox-ops/operations/diagnosis/cause';
+import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import { causeFindings, type Command } from '@prox-ops/operations/diagnosis/gates';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
@@ -45,13 +45,13 @@ export async function refuseCauses(
 }
 
 /** Shows the causes that nothing else has named. */
-export function warnOfCauses(log: RunLog, causes: Cause[] = [], named: Finding[] = []): void {
+export function warnOfCauses(log: RunLog, causes: Diagnosed[] = [], named: Finding[] = []): void {
   report(log, causeFindings(causes, undefined, named));
 }
 
 /** For a run that has found nothing to change, and could not read the rollout lease. @returns why it cannot succeed. */
-export function blockWithoutLease(log: RunLog, causes: Cause[] = [], named: Finding[] = []): string {
-  const blockers = causes.slice(0, 1).map((cause) => findingOf(cause, 'blocker'));
+export function blockWithoutLease(log: RunLog, causes: Diagnosed[] = [], named: Finding[] = []): string {
+  const blockers = causes.slice(0, 1).map((cause): Finding => ({ ...cause, severity: 'blocker' }));
   warnOfCauses(log, causes, [...blockers, ...named]);
   return [
     'It is not known whether an earlier run has left a node out of service, because the rollout lease could not be read.',

@@ -2,10 +2,9 @@ import { isOlderEtcd } from '@prox-ops/operations/cluster/etcdVersions';
 import { readEtcd } from '@prox-ops/operations/cluster/etcdView';
 import { UpgradeRollback } from '@prox-ops/operations/methods/inPlace/inPlace';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract/contract';
-import { PreconditionFailed, mismatchText } from '@prox-ops/operations/runtime/errors';
+import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { ended } from '@prox-ops/operations/runtime/words';
 import { etcdOf } from '../../../config/releases/etcd';
 import { installerImage } from '../../../config/plan';
 import { clusterAccess } from '../../engine/access/access';
@@ -37,7 +36,7 @@ export async function noWayBack(
     const blocker = etcdPathFindings(view, config, [{ name, action, to: talos }]).find(
       ({ severity }) => severity === 'blocker',
     );
-    return blocker && ended(mismatchText(blocker));
+    return blocker?.message;
   } catch (error) {
     if (!(error instanceof PreconditionFailed)) throw error;
     // The only control plane is restored from a snapshot of its old etcd. With several, the version may have risen.

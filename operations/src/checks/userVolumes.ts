@@ -4,7 +4,7 @@ import { askNodes } from '../clients/askNodes.js';
 import { isChecked, verdict, type Check, type CheckContext, type Symptom, symptom } from '../cluster/check.js';
 import { nextBootFindings } from '../node/bootGuard.js';
 import { problemsOfVolumes } from '../node/nextBoot.js';
-import { mismatchText, onError } from '../runtime/errors.js';
+import { onError } from '../runtime/errors.js';
 import { keyOf } from '../clients/diskSlots.js';
 import { ProxmoxError } from '../clients/proxmox/request.js';
 import type { NodeTarget } from '../runtime/contract/contract.js';
@@ -69,7 +69,7 @@ async function symptomsOf(
     return [];
   });
   const later = nextBootFindings(name, atBoot, 'none', settings).map((finding) => ({
-    ...symptom(mismatchText(finding).replace(/\.$/, ''), mismatchText(finding)),
+    ...symptom(finding.message.replace(/\.$/, ''), finding.message),
     ...(finding.next && { remedy: finding.next.text }),
   }));
   return [...missing, ...later];

@@ -4,7 +4,8 @@ import type { EtcdStatus } from '../clients/talosOutput.js';
 import { hasLeader } from '../cluster/etcdView.js';
 import { pressuresOn } from '../cluster/nodes.js';
 import { type UnreadFact, valueOf } from '../runtime/read.js';
-import { type Cause, type ClusterKind, type NodeCause, LAYERS, type NodeKind } from './cause.js';
+import { type Diagnosed, diagnosed, type NodeCause } from './cause.js';
+import { type ClusterKind, LAYERS, type NodeKind, type CauseKind } from '../runtime/findings/causeKinds.js';
 import { CLUSTER_ROWS, quotaOf, refusedForTime } from './clusterRows.js';
 import { type DiagnosisFacts, guestOf, isPaused, lacksVm, type NodeFacts, kubernetesNodeOf } from './facts.js';
 import { NODE_ROWS } from './nodeRows.js';
@@ -16,16 +17,16 @@ import { unreachableGroups } from './sharedOutage.js';
  * What is wrong with a cluster, in the order in which it is put right. What only follows from another cause is left out: a paused
  * VM is not also an unreachable machine. Causes that need their own repair are all there. Pure.
  */
-export function causesOf(facts: DiagnosisFacts): Cause[] {
+export function causesOf(facts: DiagnosisFacts): Diagnosed[] {
   const found = facts.nodes.flatMap((node) => foundOn(node, facts));
   const ofNodes = inOrder(
     facts,
-    found.map((one): Cause => {
+    found.map((one): Diagnosed => {
       const { layer, isDown = false, tell } = NODE_ROWS[one.kind];
       const { name: node, role } = one.node.member;
       // What keeps a control plane from starting comes before its start.
       const stopsApi = role === 'controlplane' && found.some((it) => it.node === one.node && NODE_ROWS[it.kind].isDown);
-      return { kind: one.kind, layer, node, isDown, stopsApi, ...tell({ ...one, facts, found }) };
+      return diagnosed({ kind: one.kind, layer, node, isDown, stopsApi }, tell({ ...one, facts, found }));
     }),
   );
   const ofAccess = findAccessCause(facts);
@@ -38,40 +39,36 @@ export function causesOf(facts: DiagnosisFacts): Cause[] {
     ...findQuorumCause(facts, ofNodes),
     ...(ofAccess.length > 0 ? ofAccess : [...ofEtcd(facts, found), ...ofApi(facts, found)]),
   ];
-  const ofCluster = kinds.map((kind): Cause => {
+  const ofCluster = kinds.map((kind): Diagnosed => {
     const { layer, isDown = false, tell } = CLUSTER_ROWS[kind];
-    return { kind, layer, isDown, stopsApi: isDown, ...tell({ ...facts, causes: ofNodes }) };
+    return diagnosed({ kind, layer, isDown, stopsApi: isDown }, tell({ ...facts, causes: ofNodes }));
   });
   // The Kubernetes API will not return, so no advice may count on it.
-  const { way } = ofCluster.find(({ kind }) => kind === 'etcd lost') ?? {};
+  const { next } = ofCluster.find(({ cause }) => cause.kind === 'etcd lost') ?? {};
   return inOrder(facts, [
     ...ofCluster,
-    ...ofNodes.map((cause) => (way && needsApi(cause) ? { ...cause, way } : cause)),
+    ...ofNodes.map((cause) => (next && needsApi(cause) ? { ...cause, next } : cause)),
   ]);
 }
 
 /** Until these are put right, the advice for a node is wrong or is refused. */
-const BEFORE_NODES: Cause['kind'][] = [
-  'clock wrong',
-  'state outdated',
-  'machines silent',
-  'etcd lost',
-  'etcd quorum lost',
-];
+const BEFORE_NODES: CauseKind[] = ['clock wrong', 'state outdated', 'machines silent', 'etcd lost', 'etcd quorum lost'];
 
 /** First the causes of the whole cluster, then what brings the Kubernetes API back. Otherwise from the hosts up to Kubernetes. */
-function inOrder(facts: DiagnosisFacts, causes: Cause[]): Cause[] {
-  const rank = (cause: Cause): number =>
-    [
+function inOrder(facts: DiagnosisFacts, causes: Diagnosed[]): Diagnosed[] {
+  const rank = (finding: Diagnosed): number => {
+    const { cause } = finding;
+    return [
       cause.layer === 'proxmox',
       BEFORE_NODES.includes(cause.kind),
-      !('value' in facts.kubernetes) && cause.node !== undefined && cause.stopsApi && !needsApi(cause),
+      !('value' in facts.kubernetes) && cause.node !== undefined && cause.stopsApi && !needsApi(finding),
       // A control plane must run to make new ones.
       cause.kind === 'certificates expired',
       true,
     ].indexOf(true);
+  };
   return causes.toSorted(
-    (left, right) => rank(left) - rank(right) || LAYERS.indexOf(left.layer) - LAYERS.indexOf(right.layer),
+    (left, right) => rank(left) - rank(right) || LAYERS.indexOf(left.cause.layer) - LAYERS.indexOf(right.cause.layer),
   );
 }
 
@@ -87,13 +84,13 @@ function findAccessCause(facts: DiagnosisFacts): ClusterKind[] {
 }
 
 /** The cause for a caller that has asked only Proxmox. Undefined if that answers, and has its quorum. */
-export function proxmoxCause(proxmox: DiagnosisFacts['proxmox']): Cause | undefined {
+export function proxmoxCause(proxmox: DiagnosisFacts['proxmox']): Diagnosed | undefined {
   const facts = { proxmox, kubernetes: { value: [] }, nodes: [] };
   return causesOf(facts)[0];
 }
 
 /** The same for a caller that has asked about one host. */
-export function hostCause(site: ProxmoxSite, name: string, host: string, vmId = 0): Cause | undefined {
+export function hostCause(site: ProxmoxSite, name: string, host: string, vmId = 0): Diagnosed | undefined {
   const member = { name, role: 'worker', address: '', vm: { vmId, host }, isOut: true } as const;
   const facts = { proxmox: { value: site }, kubernetes: { value: [] }, nodes: [{ member }] };
   return causesOf(facts).find(({ node }) => node === name);

@@ -4,7 +4,8 @@ import { proxOps } from '../runtime/findings/remedy.js';
 import { FULL_ETCD } from '../runtime/findings/runbooks.js';
 import { commandAfter, command, inSequence, onHost, person, withText } from '../runtime/findings/ways.js';
 import { ended, named } from '../runtime/words.js';
-import type { Cause, ClusterKind, CauseRow, CauseDescription } from './cause.js';
+import type { Diagnosed, CauseRow, RowDetails } from './cause.js';
+import type { ClusterKind } from '../runtime/findings/causeKinds.js';
 import { type DiagnosisFacts, guestOf, type NewerRelease, type UnknownVm } from './facts.js';
 import { orReserving } from './otherAddress.js';
 import { describeLostEtcd, describeLostQuorum } from './quorum.js';
@@ -16,7 +17,7 @@ export const RENEW_OWN_CERTIFICATE = 'pvecm updatecerts --force && systemctl res
 export const RENEW_ACME_CERTIFICATE = 'pvenode acme cert renew --force';
 
 /** What each cause of the whole cluster says, and its way out. `causes` are those of the nodes. */
-export const CLUSTER_ROWS: Record<ClusterKind, CauseRow<DiagnosisFacts & { causes: Cause[] }>> = {
+export const CLUSTER_ROWS: Record<ClusterKind, CauseRow<DiagnosisFacts & { causes: Diagnosed[] }>> = {
   'proxmox silent': withoutProxmox('does not answer', () =>
     person(`${MAKE_REACHABLE} If the host in proxmox.endpoint is down, set that key to another host.`),
   ),
@@ -60,7 +61,7 @@ export const CLUSTER_ROWS: Record<ClusterKind, CauseRow<DiagnosisFacts & { cause
       code: 'unreachable',
       object: 'the Talos API',
       message: `No node can be asked, because its certificate is not valid by the clock of this machine: ${ended(refusedForTime(facts) ?? '')}`,
-      way: person(
+      next: person(
         'Correct the date and time of this machine. If they are right, check that the nodes reach their time servers.',
       ),
     }),
@@ -72,7 +73,7 @@ export const CLUSTER_ROWS: Record<ClusterKind, CauseRow<DiagnosisFacts & { cause
       code: 'unreachable',
       object: 'the client certificates',
       message: `The client certificates of this stack expired on ${expiredOn}.`,
-      way: command('renew them', 'secrets', 'rotate'),
+      next: command('renew them', 'secrets', 'rotate'),
     }),
   },
   'state outdated': {
@@ -89,7 +90,7 @@ export const CLUSTER_ROWS: Record<ClusterKind, CauseRow<DiagnosisFacts & { cause
       code: 'etcd-full',
       object: 'etcd',
       message: `Kubernetes refuses every change, because etcd has reached its quota. ${usageOf(facts)}`,
-      way: makingRoom(facts, true),
+      next: makingRoom(facts, true),
     }),
   },
   'etcd nearly full': {
@@ -98,7 +99,7 @@ export const CLUSTER_ROWS: Record<ClusterKind, CauseRow<DiagnosisFacts & { cause
       code: 'etcd-nearly-full',
       object: 'etcd',
       message: `Kubernetes will refuse every change once etcd reaches its quota of ${sizeText(quotaOf(facts))}. ${usageOf(facts)}`,
-      way: makingRoom(facts, false),
+      next: makingRoom(facts, false),
     }),
   },
   'no leader': {
@@ -108,7 +109,7 @@ export const CLUSTER_ROWS: Record<ClusterKind, CauseRow<DiagnosisFacts & { cause
       code: 'etcd-member-unhealthy',
       object: 'etcd',
       message: 'etcd has no leader, although its members run.',
-      way: person('Check that the control planes reach each other on port 2380.'),
+      next: person('Check that the control planes reach each other on port 2380.'),
     }),
   },
   'api refuses': withoutApi('refuses the credentials', () => person(CORRECT_CREDENTIALS)),
@@ -132,7 +133,7 @@ export function refusedForTime({ nodes }: DiagnosisFacts): string | undefined {
   return /x509: certificate has expired or is not yet valid[^"\n]*/.exec(troubles.join('\n'))?.[0];
 }
 
-export function describeOutdatedState(releases: NewerRelease[], unknown: UnknownVm[] = []): CauseDescription {
+export function describeOutdatedState(releases: NewerRelease[], unknown: UnknownVm[] = []): RowDetails {
   const alike = ({ of, found, recorded }: NewerRelease): string => `${of} ${found} instead of ${recorded}`;
   const differences = [...new Set(releases.map(alike))].map((text) => {
     const names = releases.filter((one) => alike(one) === text).map(({ node }) => node);
@@ -146,23 +147,23 @@ export function describeOutdatedState(releases: NewerRelease[], unknown: Unknown
     code: 'stale-state',
     object: 'the state',
     message: `The state of this folder is older than the cluster. ${differences.join(' ')}`,
-    way: person(`Use the folder that changed it. If this one takes its place: ${proxOps('catch-up')}${restored}`),
+    next: person(`Use the folder that changed it. If this one takes its place: ${proxOps('catch-up')}${restored}`),
   };
 }
 
-function unreachable(system: string, what: string, { trouble }: UnreadFact, way: WayOut): CauseDescription {
+function unreachable(system: string, what: string, { trouble }: UnreadFact, way: WayOut): RowDetails {
   const message = `The ${system} ${what}, so no node can be changed safely: ${ended(trouble)}`;
-  return { code: 'unreachable', object: `the ${system}`, message, way };
+  return { code: 'unreachable', object: `the ${system}`, message, next: way };
 }
 
 function withoutProxmox(what: string, way: (why: UnreadFact) => WayOut): CauseRow<DiagnosisFacts> {
-  const tell = ({ proxmox }: DiagnosisFacts): CauseDescription =>
+  const tell = ({ proxmox }: DiagnosisFacts): RowDetails =>
     unreachable('Proxmox API', what, proxmox as UnreadFact, way(proxmox as UnreadFact));
   return { layer: 'proxmox', tell };
 }
 
 function withoutApi(what: string, way: (facts: DiagnosisFacts) => WayOut): CauseRow<DiagnosisFacts> {
-  const tell = (facts: DiagnosisFacts): CauseDescription =>
+  const tell = (facts: DiagnosisFacts): RowDetails =>
     unreachable('Kubernetes API', what, facts.kubernetes as UnreadFact, way(facts));
   return { layer: 'kubernetes', isDown: true, tell };
 }
@@ -174,7 +175,7 @@ function withoutQuorum(why: string, way: (facts: DiagnosisFacts) => WayOut): Cau
       code: 'proxmox-quorum-lost',
       object: 'the Proxmox cluster',
       message: `Proxmox would refuse every change, because its cluster has no quorum.${why}`,
-      way: way(facts),
+      next: way(facts),
     }),
   };
 }

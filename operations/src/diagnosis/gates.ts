@@ -1,10 +1,11 @@
-import { isDeepStrictEqual } from 'node:util';
+import { omit } from 'es-toolkit/object/omit';
 import type { Settings } from '../runtime/contract/contract.js';
 import type { Finding } from '../runtime/findings/finding.js';
 import type { BlockerCode } from '../runtime/findings/findingCodes.js';
 import { aboutNode } from '../runtime/findings/subject.js';
 import { nodeSubject } from '../workloads/accepted.js';
-import { type Cause, findingOf, firstCause, LAYERS } from './cause.js';
+import { type Diagnosed, firstCause } from './cause.js';
+import { LAYERS, type CauseKind } from '../runtime/findings/causeKinds.js';
 
 /** `plan` shows what blocks `roll`. `status`, `health`, `verify` and `shutdown` only name causes. */
 export type Command = 'up' | 'roll' | 'reboot' | 'rollback' | 'abort' | 'start' | 'host drain';
@@ -65,7 +66,7 @@ const OUT_OF_REACH: Gate = {
 };
 
 /** Which cause blocks what. Every other command names it, and continues. */
-export const GATES: Record<Cause['kind'], Gate> = {
+export const GATES: Record<CauseKind, Gate> = {
   'proxmox silent': NO_PROXMOX,
   'token refused': NO_PROXMOX,
   'certificate authority': NO_PROXMOX,
@@ -168,15 +169,15 @@ interface Excused {
   accepted: string[];
 }
 
-export function excusedIn(causes: readonly Cause[], intent: Intent): Excused {
+export function excusedIn(causes: readonly Diagnosed[], intent: Intent): Excused {
   const { goneNodes = [], acceptMissing = [] } = intent.settings ?? {};
   const order = waitingChanges(intent);
   const inTime = (names: readonly string[], mayLead: (change: GatedChange) => boolean): string[] => {
     const healthy = order.findIndex((change) => !mayLead(change));
     return names.filter((name) => healthy < 0 || order.slice(0, healthy).some((change) => change.name === name));
   };
-  const broken = causes.flatMap(({ kind, node }) => (GATES[kind].isAcceptable ? (node ?? []) : []));
-  const isDown = (name: string): boolean => causes.some((cause) => cause.node === name && cause.isDown);
+  const broken = causes.flatMap(({ cause: { kind, node } }) => (GATES[kind].isAcceptable ? (node ?? []) : []));
+  const isDown = (name: string): boolean => causes.some(({ cause }) => cause.node === name && cause.isDown);
   const accepted = broken.filter((name) => acceptMissing.includes(nodeSubject(name)));
   return {
     away: [...(intent.away ?? []), ...inTime(goneNodes, ({ name }) => goneNodes.includes(name))],
@@ -190,7 +191,7 @@ export function excusedIn(causes: readonly Cause[], intent: Intent): Excused {
 const NEED_API: Command[] = ['reboot', 'rollback', 'abort'];
 
 /** Whether it blocks the command itself, or a change of the node that has it. */
-export function blocks(cause: Cause, { command, changes, lacksApi = false }: Intent): boolean {
+export function blocks({ cause }: Diagnosed, { command, changes, lacksApi = false }: Intent): boolean {
   const { kind, node, layer, stopsApi } = cause;
   const { all = [], own = [], lacks = [] } = GATES[kind];
   const affected = changes.filter(({ name }) => name === (node ?? name));
@@ -203,7 +204,7 @@ export function blocks(cause: Cause, { command, changes, lacksApi = false }: Int
   return (affected.length > 0 && own.includes(command)) || (isNeeded && !lacksApi);
 }
 
-function blocksOthers({ kind, node = '' }: Cause, intent: Intent, { away, accepted }: Excused): boolean {
+function blocksOthers({ cause: { kind }, node = '' }: Diagnosed, intent: Intent, { away, accepted }: Excused): boolean {
   const { others, isAcceptable = false } = GATES[kind];
   const order = waitingChanges(intent);
   if (!others || order.length === 0 || intent.lacksApi || !DRAINS.includes(intent.command)) return false;
@@ -214,7 +215,7 @@ function blocksOthers({ kind, node = '' }: Cause, intent: Intent, { away, accept
 }
 
 /** What comes before a cause that blocks is a blocker, too: it is the first step for that node. */
-function gateFindings(causes: readonly Cause[], intent: Intent): Finding[] {
+function gateFindings(causes: readonly Diagnosed[], intent: Intent): Finding[] {
   const excused = excusedIn(causes, intent);
   const blocking = causes.filter((cause) => blocks(cause, intent) || blocksOthers(cause, intent, excused));
   const first = blocking.flatMap(({ node }) => (node === undefined ? [] : (firstCause(causes, node) ?? [])));
@@ -222,40 +223,33 @@ function gateFindings(causes: readonly Cause[], intent: Intent): Finding[] {
     const own = intent.changes.filter(({ name }) => name === cause.node);
     if (blocks(cause, intent)) return ownBlocker(cause, own);
     if (blocking.includes(cause)) return blockerOfOthers(cause);
-    if (first.includes(cause)) return findingOf(cause, 'blocker');
+    if (first.includes(cause)) return { ...cause, severity: 'blocker' };
     const renewal = own.find(({ does }) => does === 'replace' || does === 'remove');
-    return renewal ? curedBy(renewal, cause) : findingOf(cause, 'warning');
+    return renewal ? curedBy(renewal, cause) : cause;
   });
 }
 
-function ownBlocker(cause: Cause, own: GatedChange[]): Finding {
-  const { drain = cause.code, move = drain } = GATES[cause.kind].codes ?? {};
+function ownBlocker(found: Diagnosed, own: GatedChange[]): Finding {
+  const { drain = found.code, move = drain } = GATES[found.cause.kind].codes ?? {};
   const drained = own.find(({ needs = [] }) => needs.includes('host'));
-  if (!drained) return findingOf(cause, 'blocker');
-  const message = `${drained.name} cannot be changed now. ${cause.message}`;
-  return findingOf({ ...cause, code: drained.movesHost ? move : drain, message }, 'blocker');
+  if (!drained) return { ...found, severity: 'blocker' };
+  const message = `${drained.name} cannot be changed now. ${found.message}`;
+  return { ...found, severity: 'blocker', code: drained.movesHost ? move : drain, message };
 }
 
-function blockerOfOthers(cause: Cause): Finding {
-  const { node: name = '', kind, code } = cause;
-  const message = `No healthy node is drained while ${name} is unhealthy. ${cause.message}`;
-  const finding = findingOf(
-    { ...cause, ...aboutNode(name), code: GATES[kind].codes?.others ?? code, message },
-    'blocker',
-  );
-  // It is about the changes of all nodes.
-  delete finding.node;
-  return { ...finding, brokenNode: name };
+/** It has no `node`, because it is about the changes of all nodes. */
+function blockerOfOthers({ node = '', ...found }: Diagnosed): Finding {
+  const message = `No healthy node is drained while ${node} is unhealthy. ${found.message}`;
+  const code = GATES[found.cause.kind].codes?.others ?? found.code;
+  return { ...found, ...aboutNode(node), severity: 'blocker', code, message, brokenNode: node };
 }
 
 /** The run is the way out, so there is no advice. */
-function curedBy({ does }: GatedChange, cause: Cause): Finding | [] {
-  const { others, codes } = GATES[cause.kind];
+function curedBy({ does }: GatedChange, found: Diagnosed): Finding | [] {
+  const { others, codes } = GATES[found.cause.kind];
   if (!others) return [];
-  const message = `${cause.message} This run ${does === 'remove' ? 'removes the node from the cluster' : 'gives the node a new VM'}.`;
-  const finding = findingOf({ ...cause, code: codes?.newVm ?? codes?.others ?? cause.code, message }, 'warning');
-  delete finding.next;
-  return finding;
+  const message = `${found.message} This run ${does === 'remove' ? 'removes the node from the cluster' : 'gives the node a new VM'}.`;
+  return { ...omit(found, ['next']), code: codes?.newVm ?? codes?.others ?? found.code, message };
 }
 
 /**
@@ -263,8 +257,12 @@ function curedBy({ does }: GatedChange, cause: Cause): Finding | [] {
  * is stopped, and so does the comparison, which also has the ways to keep or undo that. Such a pair becomes one finding.
  * @param intent absent: no cause blocks.
  */
-export function causeFindings(causes: readonly Cause[], intent?: Intent, found: readonly Finding[] = []): Finding[] {
-  const ofGates = intent ? gateFindings(causes, intent) : causes.map((cause) => findingOf(cause, 'warning'));
+export function causeFindings(
+  causes: readonly Diagnosed[],
+  intent?: Intent,
+  found: readonly Finding[] = [],
+): Finding[] {
+  const ofGates = intent ? gateFindings(causes, intent) : causes;
   const pairs = ofGates.map((ofGate) => ({ ofGate, ofRule: found.find((one) => repeats(one, ofGate)) }));
   const others = found.filter((one) => !pairs.some(({ ofRule }) => ofRule === one));
   return [...new Set([...pairs.map(({ ofGate, ofRule }) => merged(ofGate, ofRule)), ...others])];
@@ -272,7 +270,8 @@ export function causeFindings(causes: readonly Cause[], intent?: Intent, found: 
 
 /** Any finding with the same cause repeats a warning. To repeat a blocker, it must have its code, too. */
 function repeats(ofRule: Finding, { cause, severity, code }: Finding): boolean {
-  return isDeepStrictEqual(ofRule.cause, cause) && (severity === 'warning' || ofRule.code === code);
+  const hasSameCause = ofRule.cause?.kind === cause?.kind && ofRule.cause?.node === cause?.node;
+  return hasSameCause && (severity === 'warning' || ofRule.code === code);
 }
 
 /** The rule's finding says more, so it is used, unless it would turn a blocker into a warning. */
@@ -285,5 +284,5 @@ function merged(ofGate: Finding, ofRule: Finding | undefined): Finding {
 /** Whether this finding of `causeFindings` must be put right before anything else is judged. */
 export function hidesOthers({ severity, cause, node }: Finding): boolean {
   const isOwn = severity === 'blocker' && node !== undefined && cause?.node === node;
-  return isOwn && GATES[cause.kind as Cause['kind']].hidesOthers === true;
+  return isOwn && GATES[cause.kind].hidesOthers === true;
 }

@@ -13,7 +13,8 @@ import { commandAfter, command, inSequence, onHost, person, withText } from '../
 import { ended, named } from '../runtime/words.js';
 import { aboutNode, aboutHost } from '../runtime/findings/subject.js';
 import { nodeSubject } from '../workloads/accepted.js';
-import type { NodeCause, NodeKind, CauseRow, CauseDescription } from './cause.js';
+import type { NodeCause, CauseRow, RowDetails } from './cause.js';
+import type { NodeKind } from '../runtime/findings/causeKinds.js';
 import { type DiagnosisFacts, guestOf, kubernetesNodeOf, withoutSystemDisk } from './facts.js';
 import { describeOtherAddress, orReserving } from './otherAddress.js';
 import { wayToPreviousTalos } from './previousTalos.js';
@@ -33,7 +34,7 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
       code: 'host-unavailable',
       ...aboutHost(hostOf(about)),
       message: `Proxmox has no current data about the host ${hostOf(about)}, because its service pvestatd hangs.`,
-      way: withText(
+      next: withText(
         onHost('restart that service', hostOf(about), ['systemctl', 'restart', 'pvestatd']),
         'If it hangs again, a storage of that host does not answer.',
       ),
@@ -63,7 +64,7 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
       code: 'host-unavailable',
       ...aboutHost(hostOf(about)),
       message: `Proxmox cannot reach the host ${hostOf(about)}, although ${nameOf(about)} still works there.`,
-      way: person(
+      next: person(
         `Check the network between the hosts. To see which are missing, run on ${hostOf(about)}: pvecm status`,
       ),
     }),
@@ -118,7 +119,7 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
       code: 'release-does-not-boot',
       ...aboutNode(member.name),
       message: `${member.name} has booted its previous release instead of Talos ${installed}, and is still out of service.`,
-      way: withText(
+      next: withText(
         command('keep that release, also for later boots', 'rollback', member.name),
         `To try ${installed} again: ${proxOps('roll')}`,
       ),
@@ -136,7 +137,7 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
         code: 'other-authorities',
         object: 'authorities',
         message: differingCasText(member.name, names),
-        way: member.vm && names.includes('Talos') ? withText(way, orStop) : way,
+        next: member.vm && names.includes('Talos') ? withText(way, orStop) : way,
       };
     },
   },
@@ -154,7 +155,7 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
       code: 'etcd-member-unhealthy',
       ...aboutNode(nameOf(about)),
       message: `The Talos API of ${nameOf(about)} does not answer, although its node is Ready (${whyUnreachable(about)}).`,
-      way: person(
+      next: person(
         `Check that this machine reaches port 50000 of ${about.node.member.address}. If it does, restart the machine.`,
       ),
     }),
@@ -218,7 +219,7 @@ function down(layer: CauseRow<Case>['layer'], tell: (about: Case) => [because: s
     tell: (about) => {
       const [because, way] = tell(about);
       const message = `${nameOf(about)} is down, because ${because}.`;
-      return { code: 'vm-down', object: 'power', message, because, way };
+      return { code: 'vm-down', object: 'power', message, because, next: way };
     },
   };
 }
@@ -233,18 +234,18 @@ function broken(
     isDown: true,
     tell: (about) => {
       const [message, way] = tell(about);
-      return { code, ...aboutNode(nameOf(about)), message, way };
+      return { code, ...aboutNode(nameOf(about)), message, next: way };
     },
   };
 }
 
-function describeManualChange({ obstacle }: Case): CauseDescription {
-  const { code, object, message, way } = obstacle!;
-  return { code, object, message, way };
+function describeManualChange({ obstacle }: Case): RowDetails {
+  const { code, object, message, way: next } = obstacle!;
+  return { code, object, message, next };
 }
 
 /** The way out has no command, because a script must not give up the data. */
-function describeLostDisk(about: Case): CauseDescription {
+function describeLostDisk(about: Case): RowDetails {
   const { dataVolumes, drives, isEmpty } = valueOf(about.node.vm)!.lostData!;
   const [name, vmId = 0] = [nameOf(about), about.node.member.vm?.vmId];
   // All at once, because a new disk may get the name of another lost one.
@@ -256,7 +257,7 @@ function describeLostDisk(about: Case): CauseDescription {
     ...(isEmpty ? [] : [commandAfter('Then give the node a VM with that disk', 'roll', '--replace', name).text]),
   ];
   const message = `${name} has lost its data disk (${named(dataVolumes)}).`;
-  return { code: 'data-disk-missing', object: 'data disk', message, way: person(steps.join('\n')) };
+  return { code: 'data-disk-missing', object: 'data disk', message, next: person(steps.join('\n')) };
 }
 
 /** The value with which Proxmox creates a disk on the same storage, with the same size and options. */

@@ -3,7 +3,7 @@ import type { WayOut } from '../runtime/findings/finding.js';
 import { aboutNode } from '../runtime/findings/subject.js';
 import { person } from '../runtime/findings/ways.js';
 import { named } from '../runtime/words.js';
-import type { CauseDescription } from './cause.js';
+import type { RowDetails } from './cause.js';
 import { type DiagnosisFacts, guestOf, type Member, type NodeFacts } from './facts.js';
 
 /** Whether a request to the node's address would reach another machine, or none although the node runs elsewhere. */
@@ -21,7 +21,7 @@ function presentAddress({ member, reportedAddress }: NodeFacts, { nodes }: Diagn
   return nodes.find(({ otherUuid }) => isMachineOf(member, otherUuid))?.member.address ?? reportedAddress;
 }
 
-export function describeOtherAddress(node: NodeFacts, facts: DiagnosisFacts): CauseDescription {
+export function describeOtherAddress(node: NodeFacts, facts: DiagnosisFacts): RowDetails {
   const { name, address } = node.member;
   const present = presentAddress(node, facts);
   const occupant =
@@ -33,7 +33,7 @@ export function describeOtherAddress(node: NodeFacts, facts: DiagnosisFacts): Ca
       ? `${name} cannot be reached, because ${occupant} has its address, ${address}.`
       : `${name} has the address ${present} instead of ${address}${taken}.`;
   const way = node.member.mayUseDhcp ? reserving(facts) : withoutDhcp(node.member, present);
-  return { code: 'other-address', ...aboutNode(name), message, way };
+  return { code: 'other-address', ...aboutNode(name), message, next: way };
 }
 
 /** One advice for all such nodes, because none gets its address back while another has the lease. */

@@ -6,17 +6,18 @@ import { REBUILD } from '../runtime/findings/runbooks.js';
 import { shellWord } from '../runtime/shellWord.js';
 import { person } from '../runtime/findings/ways.js';
 import { named } from '../runtime/words.js';
-import { type Cause, type ClusterKind, firstCause, type CauseDescription } from './cause.js';
+import { type Diagnosed, firstCause, type RowDetails } from './cause.js';
+import type { ClusterKind, CauseKind } from '../runtime/findings/causeKinds.js';
 import { type DiagnosisFacts, guestOf, type NodeFacts } from './facts.js';
 
 /* No node can be replaced without etcd. So while it has no quorum, the first step is one that needs no Kubernetes API. */
 
 /** The node has lost its system disk, and with it its copy of etcd. */
-const WITHOUT_DISK: Cause['kind'][] = ['vm missing', 'host lost', 'no configuration'];
+const WITHOUT_DISK: CauseKind[] = ['vm missing', 'host lost', 'no configuration'];
 
 /** Whether its way out is refused while the Kubernetes API is down. */
-export function needsApi({ kind, way }: Cause): boolean {
-  return WITHOUT_DISK.includes(kind) || ['roll', 'rollback'].includes(way.command?.[1] ?? '');
+export function needsApi({ cause, next }: Diagnosed): boolean {
+  return WITHOUT_DISK.includes(cause.kind) || ['roll', 'rollback'].includes(next.command?.[1] ?? '');
 }
 
 function controlPlanes({ nodes }: DiagnosisFacts): NodeFacts[] {
@@ -44,17 +45,19 @@ export function canSpareRestored(facts: DiagnosisFacts): boolean {
   return controlPlanes(facts).length > 1 && (isServing(facts) || !leavesNoMajority(unusable, facts));
 }
 
-function membersWith(causes: readonly Cause[], isMeant: (cause: Cause) => boolean): string[] {
-  return [...new Set(causes.flatMap((cause) => (cause.stopsApi && isMeant(cause) ? (cause.node ?? []) : [])))].sort();
+function membersWith(causes: readonly Diagnosed[], isMeant: (cause: Diagnosed['cause']) => boolean): string[] {
+  return [
+    ...new Set(causes.flatMap(({ cause }) => (cause.stopsApi && isMeant(cause) ? (cause.node ?? []) : []))),
+  ].sort();
 }
 
-const downMembers = (causes: readonly Cause[]): string[] =>
+const downMembers = (causes: readonly Diagnosed[]): string[] =>
   membersWith(causes, ({ isDown, layer }) => isDown && layer !== 'kubernetes');
-const lostMembers = (causes: readonly Cause[]): string[] =>
+const lostMembers = (causes: readonly Diagnosed[]): string[] =>
   membersWith(causes, ({ kind }) => WITHOUT_DISK.includes(kind));
 
 /** The causes of the only control plane say it all, unless its disk is gone. @param causes those of the nodes. */
-export function findQuorumCause(facts: DiagnosisFacts, causes: readonly Cause[]): ClusterKind[] {
+export function findQuorumCause(facts: DiagnosisFacts, causes: readonly Diagnosed[]): ClusterKind[] {
   if (isServing(facts)) return [];
   if (leavesNoMajority(lostMembers(causes), facts)) return ['etcd lost'];
   return controlPlanes(facts).length > 1 && leavesNoMajority(downMembers(causes), facts) ? ['etcd quorum lost'] : [];
@@ -68,18 +71,18 @@ export function restoredText(facts: DiagnosisFacts): string {
   return names.length === 0 ? '' : `Kubernetes may return to the time of the backup of ${named(names.sort())}.`;
 }
 
-export function describeLostQuorum(facts: DiagnosisFacts, causes: readonly Cause[]): CauseDescription {
+export function describeLostQuorum(facts: DiagnosisFacts, causes: readonly Diagnosed[]): RowDetails {
   const down = downMembers(causes);
   const steps = down.flatMap((name) => firstCause(causes, name) ?? []).filter((cause) => !needsApi(cause));
-  const { way } = steps.find((cause) => cause.way.command) ?? steps[0] ?? { way: rebuilding(facts, down) };
+  const next = (steps.find((step) => step.next.command) ?? steps[0])?.next ?? rebuilding(facts, down);
   const message = `etcd has lost its quorum, and no node can be replaced until it is back. ${restoredText(facts)}`;
-  return { code: 'etcd-member-unhealthy', object: 'etcd', message: message.trim(), way };
+  return { code: 'etcd-member-unhealthy', object: 'etcd', message: message.trim(), next };
 }
 
-export function describeLostEtcd(facts: DiagnosisFacts, causes: readonly Cause[]): CauseDescription {
+export function describeLostEtcd(facts: DiagnosisFacts, causes: readonly Diagnosed[]): RowDetails {
   const lost = lostMembers(causes);
   const message = `etcd cannot start again, because its data on ${named(lost)} is gone.`;
-  return { code: 'etcd-lost', object: 'etcd', message, way: rebuilding(facts, lost) };
+  return { code: 'etcd-lost', object: 'etcd', message, next: rebuilding(facts, lost) };
 }
 
 /** It is no command, because a person must choose, and one of the two ways deletes VMs. */

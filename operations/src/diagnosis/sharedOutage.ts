@@ -4,7 +4,7 @@ import { valueOf } from '../runtime/read.js';
 import { DEAD_MACHINE } from '../runtime/findings/runbooks.js';
 import { person } from '../runtime/findings/ways.js';
 import { named } from '../runtime/words.js';
-import type { CauseDescription } from './cause.js';
+import type { RowDetails } from './cause.js';
 import { type DiagnosisFacts, guestOf, type NodeFacts, kubernetesNodeOf } from './facts.js';
 import { orReserving } from './otherAddress.js';
 
@@ -96,7 +96,7 @@ export function sharedText({ shared: { host, bridge, vlan } }: UnreachableGroup)
   );
 }
 
-export function describeSharedOutage(facts: DiagnosisFacts): CauseDescription {
+export function describeSharedOutage(facts: DiagnosisFacts): RowDetails {
   const groups = unreachableGroups(facts);
   const sentences = groups.flatMap((group) => {
     const [names, shared] = [named(group.nodes.map(({ member }) => member.name)), sharedText(group)];
@@ -107,7 +107,7 @@ export function describeSharedOutage(facts: DiagnosisFacts): CauseDescription {
     ];
   });
   const way = orReserving(wayOutOfGroup(facts, groups[0]!), groups[0]!.nodes);
-  return { code: 'shared-outage', object: 'the network', message: sentences.join(' '), way };
+  return { code: 'shared-outage', object: 'the network', message: sentences.join(' '), next: way };
 }
 
 export function wayOutOfGroup(facts: DiagnosisFacts, { nodes, shared, isSuspect }: UnreachableGroup): WayOut {

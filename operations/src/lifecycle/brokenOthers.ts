@@ -35,5 +35,5 @@ export async function wayPastBrokenNodes(step: Step, missing: string[]): Promise
   );
   const causes = 'value' in facts ? causesOf(facts.value) : [];
   const cause = causes.find(({ node }) => needed.some(({ name }) => name === node));
-  return cause ? { fix: `bring ${cause.node} back first. ${cause.message} ${cause.way.text}` } : {};
+  return cause ? { fix: `bring ${cause.node} back first. ${cause.message} ${cause.next.text}` } : {};
 }

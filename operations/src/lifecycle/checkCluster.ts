@@ -2,7 +2,7 @@ import type { HealthReport } from '../checks/runner.js';
 import type { Node } from '../clients/kubernetesObjects.js';
 import { apiServerProblems } from '../cluster/apiServers.js';
 import { type EtcdView, memberAt, readEtcd } from '../cluster/etcdView.js';
-import type { Cause } from '../diagnosis/cause.js';
+import type { Diagnosed } from '../diagnosis/cause.js';
 import { causesOf } from '../diagnosis/causes.js';
 import { listedMembers, type Lists } from '../diagnosis/facts.js';
 import { readFacts } from '../diagnosis/readFacts.js';
@@ -72,7 +72,7 @@ export async function checkCluster(
 }
 
 /** Asks Proxmox and the machines why other nodes are broken. */
-async function causesNow({ session, settings }: Step, known: Lists): Promise<Cause[]> {
+async function causesNow({ session, settings }: Step, known: Lists): Promise<Diagnosed[]> {
   const lists = { ...known, proxmox: await tryRead(() => session.proxmox.site()) };
   const members = listedMembers(lists, settings.goneNodes);
   return causesOf(await readFacts(session, { members, settings, leaseNamespace: settings.leaseNamespace }, lists));

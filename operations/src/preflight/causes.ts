@@ -1,4 +1,4 @@
-import type { Cause } from '../diagnosis/cause.js';
+import type { Diagnosed } from '../diagnosis/cause.js';
 import { causesOf } from '../diagnosis/causes.js';
 import { listedFacts, listedMembers, type Lists, type Member, kubernetesNodeOf } from '../diagnosis/facts.js';
 import { GATES, type GatedChange, type ChangeRequirement } from '../diagnosis/gates.js';
@@ -15,18 +15,19 @@ import type { NodeChange, PreflightRequest } from './request.js';
  */
 export function causesIn(
   lists: Lists,
-  known: readonly Cause[] | undefined,
+  known: readonly Diagnosed[] | undefined,
   { changes = [], settings }: Partial<Pick<PreflightRequest, 'changes' | 'settings'>>,
-): Cause[] {
+): Diagnosed[] {
   // That diagnosis has judged the VMs. The lists would only guess a node's VM from its name.
   const listed = known ? { ...lists, proxmox: undefined } : lists;
   const members = listedMembers(listed, settings?.goneNodes).map((member) => withVm(member, listed, changes));
   // Only the state shows that an etcd member should have a Node.
-  const found = causesOf(listedFacts(listed, members)).filter(({ kind }) => kind !== 'unregistered');
+  const found = causesOf(listedFacts(listed, members)).filter(({ cause }) => cause.kind !== 'unregistered');
   if (!known) return found;
   // `known` has the causes of the whole cluster. A node whose known cause blocks other nodes needs no second cause.
-  const isKnown = ({ node, kind }: Cause): boolean =>
-    node === undefined || known.some((one) => one.node === node && (one.kind === kind || GATES[one.kind].others));
+  const isKnown = ({ node, cause }: Diagnosed): boolean =>
+    node === undefined ||
+    known.some((one) => one.node === node && (one.cause.kind === cause.kind || GATES[one.cause.kind].others));
   return [...known, ...found.filter((cause) => !isKnown(cause))];
 }
 

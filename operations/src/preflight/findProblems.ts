@@ -1,7 +1,7 @@
 import { healthBeforeDrain } from '../checks/healthBeforeDrain.js';
 import { ownChecks } from '../checks/own/ownChecks.js';
 import { runChecks } from '../checks/runner.js';
-import type { Cause } from '../diagnosis/cause.js';
+import type { Diagnosed } from '../diagnosis/cause.js';
 import { proxmoxCause } from '../diagnosis/causes.js';
 import type { ClusterAccess } from '../runtime/contract/contract.js';
 import type { Finding } from '../runtime/findings/finding.js';
@@ -99,7 +99,7 @@ function clusterInput(
   snapshot: ClusterSnapshot,
   request: PreflightRequest,
   controlPlanes: string[],
-  causes: Cause[],
+  causes: Diagnosed[],
 ): Omit<ClusterInput, 'unfinished' | 'withOldVm' | 'gone'> {
   const state = valueOf(snapshot.kubernetes);
   const rollout = { ...request, changes: request.changes.filter(waitsForCluster) };

@@ -1,7 +1,7 @@
 import type { EtcdView } from '../cluster/etcdView.js';
 import type { HealthReport } from '../checks/runner.js';
 import type { Node } from '../clients/kubernetesObjects.js';
-import type { Cause } from '../diagnosis/cause.js';
+import type { Diagnosed } from '../diagnosis/cause.js';
 import { causeFindings, excusedIn, type Intent as GateIntent } from '../diagnosis/gates.js';
 import type { Runner } from './rules/etcd/etcdSpare.js';
 import type { Settings } from '../runtime/contract/contract.js';
@@ -20,7 +20,7 @@ export interface PreconditionFacts {
   controlPlanes: string[];
   storage: StorageSystem[];
   health: HealthReport | undefined;
-  causes: Cause[];
+  causes: Diagnosed[];
 }
 
 interface Intent {
@@ -56,7 +56,7 @@ export function clusterConditions(facts: PreconditionFacts, intent: Intent): Fin
   const next = { node: first.name, excused: [...away, ...accepted], away, begun };
   // In a full etcd, every member reports the alarm and looks unhealthy. That cause blocks already, and the rules for etcd would
   // only add wrong advice.
-  const etcd = causes.some(({ kind }) => kind === 'etcd full') ? undefined : facts.etcd;
+  const etcd = causes.some(({ cause }) => cause.kind === 'etcd full') ? undefined : facts.etcd;
   return distinctFindings([
     ...cordons,
     ...(etcd ? quorumFindings(etcd, changes, intent.runner, causes) : []),

@@ -22,7 +22,7 @@ import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import { readExposed, type ExposingObjects } from '../clients/services.js';
 import type { Session } from '../clients/session.js';
 import type { Settings } from '../runtime/contract/contract.js';
-import type { Cause } from '../diagnosis/cause.js';
+import type { Diagnosed } from '../diagnosis/cause.js';
 import type { Lists } from '../diagnosis/facts.js';
 import { tryRead, type Read, valueOf } from '../runtime/read.js';
 import type { StorageSource } from '../storage/backend.js';
@@ -77,7 +77,7 @@ export interface ClusterSnapshot {
   /** See `temporaryHost`. */
   temporaryHost?: string | undefined;
   /** The diagnosis, if the caller has the state. */
-  causes?: Cause[] | undefined;
+  causes?: Diagnosed[] | undefined;
 }
 
 /** What is known without an etcd. */

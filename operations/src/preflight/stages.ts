@@ -1,4 +1,5 @@
-import type { Cause } from '../diagnosis/cause.js';
+import type { Diagnosed } from '../diagnosis/cause.js';
+import type { CauseKind } from '../runtime/findings/causeKinds.js';
 import { causeFindings, hidesOthers, waitingChanges, type Intent } from '../diagnosis/gates.js';
 import { distinctFindings, type Finding } from '../runtime/findings/finding.js';
 import { decideLosses } from '../runtime/findings/loss.js';
@@ -23,7 +24,7 @@ export interface StateFacts {
 
 interface DecisionFacts extends RescueFacts {
   snapshot: ClusterSnapshot | undefined;
-  causes: Cause[];
+  causes: Diagnosed[];
   intent: Intent;
   state: StateFacts | undefined;
 }
@@ -123,13 +124,15 @@ function doubtfulCopies(results: RuleResult[], intent: Intent): Finding[] {
   );
 }
 
-const CAN_RUN_AGAIN: Cause['kind'][] = ['vm stopped', 'vm paused', 'vm hibernates'];
+const CAN_RUN_AGAIN: CauseKind[] = ['vm stopped', 'vm paused', 'vm hibernates'];
 
 function withWayToSatellite(findings: Finding[], { causes, snapshot }: DecisionFacts): Finding[] {
   const offline = valueOf(snapshot?.linstor)?.nodes.filter(({ connection_status: status }) => status === 'OFFLINE');
-  const cause = causes.find(({ kind, node = '' }) => CAN_RUN_AGAIN.includes(kind) && findNamed(offline ?? [], node));
-  if (!cause) return findings;
-  const { message, way } = cause;
+  const stopped = causes.find(
+    ({ cause, node = '' }) => CAN_RUN_AGAIN.includes(cause.kind) && findNamed(offline ?? [], node),
+  );
+  if (!stopped) return findings;
+  const { message, next: way } = stopped;
   const next = { ...way, text: `${message} ${way.text}\nIf that machine is dead: ${DEAD_MACHINE}` };
   return findings.map((one) => (one.code === 'linstor-faulty' ? { ...one, next } : one));
 }

@@ -10,7 +10,7 @@ import { creationProblems } from '../preflight/rules/proxmox/creatable.js';
 import { hostProblems, OTHER_TEMPLATE_IDS } from '../preflight/rules/proxmox/proxmox.js';
 import { LOST_STATE } from '../runtime/findings/runbooks.js';
 import { realClock } from '../runtime/time/clock.js';
-import { messageOf, mismatchText } from '../runtime/errors.js';
+import { messageOf } from '../runtime/errors.js';
 import type { VmDevices } from '../preflight/rules/proxmox/hostDevices.js';
 import { findLeftoverDrive, removeLeftoverDrive } from './leftoverDrive.js';
 import { proxOps, remedyText } from '../runtime/findings/remedy.js';
@@ -128,7 +128,7 @@ export async function assertHostHasParts(access: ProxmoxAccess, vm: GuardedVm): 
     ...creationProblems(known, vm),
   ];
   if (missing.length === 0) return;
-  const lines = missing.map((one) => `${mismatchText(one)} ${one.next?.text ?? ''}`);
+  const lines = missing.map((one) => `${one.message} ${one.next?.text ?? ''}`);
   throw new Error(`The VM of ${name} was not created.\n${lines.join('\n')}`);
 }
 

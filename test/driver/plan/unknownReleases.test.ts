@@ -45,7 +45,10 @@ describe('a Talos release or an extension that the image factory does not have',
     const nodes = upgrades ? [{ name: 'c1', action: 'upgrade' as const }] : [];
     const findings = await unknownReleases({ prepare, nodes }, config, factoryList);
     return findings
-      .map(({ severity, code, found, next }) => `${severity} '${code}': ${found}; ${next?.text ?? 'nothing to do'}`)
+      .map(
+        ({ severity, code, message, found = message, next }) =>
+          `${severity} '${code}': ${found}; ${next?.text ?? 'nothing to do'}`,
+      )
       .join();
   }
 

@@ -17,9 +17,9 @@ describe('driver/plan/rules/usedAddresses', () => {
     const connect = async (address: string, port: number): Promise<ConnectionResult> =>
       address === at && open.includes(port) ? 'accepted' : 'no answer';
     const ports = { signOfUse: (address: string) => signOfUse(address, connect, noArp), delay };
-    return (await usedAddresses([change], { vip, macs: [] }, ports)).flatMap(({ code, found }) => [
+    return (await usedAddresses([change], { vip, macs: [] }, ports)).flatMap(({ code, message }) => [
       code,
-      /port \d+/.exec(found)?.[0],
+      /port \d+/.exec(message)?.[0],
     ]);
   };
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import { unanswered } from '../../../driver/plan/unanswered';
 import { production } from '../../support/stack-files';
 
@@ -7,9 +7,15 @@ const config = production();
 
 describe('a check that got no answer', () => {
   /** For w1, which changes, and w2, which does not. */
-  const severities = (...causes: Partial<Cause>[]) =>
+  const severities = (...causes: Partial<Diagnosed['cause']>[]) =>
     ['w1', 'w2'].map((node) => {
-      const [finding] = unanswered({ config, causes: causes as Cause[] }, node, 'what', 'no route', node === 'w1');
+      const [finding] = unanswered(
+        { config, causes: causes.map((cause) => ({ cause, node: cause.node })) as Diagnosed[] },
+        node,
+        'what',
+        'no route',
+        node === 'w1',
+      );
       assert.equal(finding?.code ?? 'check-unanswered', 'check-unanswered');
       return finding?.severity;
     });

@@ -49,12 +49,12 @@ describe('the findings that a person reads', () => {
   });
 
   const gone = (node: string): Finding => ({
-    ...{ severity: 'blocker', topic: 'proxmox', node, object: 'VM', expected: 'a VM', found: 'none' },
+    ...{ severity: 'blocker', topic: 'proxmox', node, object: 'VM', message: `${node} has no VM.` },
     next: commandAfter('Recreate it', 'roll', '--replace', node),
   });
 
   it('keep the command of each node that has the same cause', () => {
-    const findings = ['w1', 'w10'].map((node) => ({ ...gone(node), message: `${node} has no VM.` }));
+    const findings = ['w1', 'w10'].map(gone);
     assert.deepEqual(byCause(findings).flatMap(findingLines), [
       '  ✗ w1 has no VM. The same applies to w10.',
       '    Recreate it: npx prox-ops roll --replace w1',
@@ -63,6 +63,9 @@ describe('the findings that a person reads', () => {
   });
 
   it('name the node and the object of a finding that an earlier release has logged without a sentence', () => {
-    assert.equal(findingLines(gone('w1'))[0], '  ✗ w1: VM: expected a VM; found none');
+    assert.equal(
+      findingLines({ severity: 'blocker', node: 'w1', object: 'VM', expected: 'a VM', found: 'none' })[0],
+      '  ✗ w1: VM: expected a VM; found none',
+    );
   });
 });

@@ -328,7 +328,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
       const change = { name: ORDER.node, role: 'worker', vmId: 8004, action: 'replace', host: 'odin' } as const;
       const hardware = { cores: 1, memory: 1, disks: [], bridges: [] };
       const findings = await dataDiskFindings(api, 'home', [{ ...change, ...KEPT, hardware, pci: [] }]);
-      return findings.map(({ found, next }) => `${found}: ${next?.text ?? 'nothing to do'}`);
+      return findings.map(({ message, found = message, next }) => `${found}: ${next?.text ?? 'nothing to do'}`);
     };
     // Detached from the node's VM, and still attached.
     await assert.rejects(refuseUsedDisk(api, ORDER), (error: Error) => advice.test(JSON.stringify(error)));
@@ -367,7 +367,9 @@ describe('the data disk of a node, on the API of Proxmox', () => {
       const all = await dataDiskFindings(api, ORDER.cluster, [
         { ...change, hardware: { cores: 0, memory: 0, disks: [], bridges: [] }, pci: [] },
       ]);
-      return all.map(({ severity, node, code, found, next }) => [severity, node, code, found, next?.text].join(' | '));
+      return all.map(({ severity, node, code, message, found = message, next }) =>
+        [severity, node, code, found, next?.text].join(' | '),
+      );
     };
     createVm({ scsi1: 'local-lvm:20' });
     // The replacement creates its holder.

@@ -31,7 +31,7 @@ function factsOf(more: Record<string, Partial<NodeFacts>>, conditions: Record<st
   };
 }
 
-const kinds = (facts: DiagnosisFacts) => causesOf(facts).map(({ kind, node = 'all' }) => `${node}: ${kind}`);
+const kinds = (facts: DiagnosisFacts) => causesOf(facts).map(({ cause: { kind, node = 'all' } }) => `${node}: ${kind}`);
 const withEtcd = (more: object) => factsOf({ c1: { etcd: { value: { ...ETCD, ...more } } } });
 
 describe('the causes of a cluster', () => {
@@ -66,7 +66,7 @@ describe('the causes of a cluster', () => {
     const advised = (gains: ('disk' | 'memory')[]) => {
       const facts = factsOf({}, { w2: ['Ready', 'DiskPressure'] });
       facts.nodes[2]!.member.gains = gains;
-      return causesOf(facts)[0]?.way.command?.join(' ');
+      return causesOf(facts)[0]?.next.command?.join(' ');
     };
     assert.deepEqual(
       [advised(['disk']), advised(['memory'])],
@@ -98,7 +98,7 @@ describe('the size of etcd', () => {
 
   it('is cured by a defragmentation, unless most of it is in use', () => {
     const [little, most] = [2e8, 2e9].map(
-      (used) => causesOf(withEtcd({ errors: 'NOSPACE', size: 2.1e9, used }))[0]!.way,
+      (used) => causesOf(withEtcd({ errors: 'NOSPACE', size: 2.1e9, used }))[0]!.next,
     );
     assert.deepEqual(
       [...little!.first!, little!.command!].map((words) => words.join(' ')),

@@ -35,7 +35,7 @@ describe('a node with another address', () => {
     const { kubernetes, talos, proxmox } = world;
     const expected = { members, leaseNamespace: 'kube-system', isInSubnet: (one: string) => one.startsWith('10.') };
     const facts = await readFacts({ kubernetes, talos, proxmox, apiServers: talos.apiServers }, expected, known);
-    return causesOf(facts).filter(({ kind }) => kind === 'other address');
+    return causesOf(facts).filter(({ cause }) => cause.kind === 'other address');
   }
 
   it('is named with that address, and with the MAC address to reserve', async () => {
@@ -43,7 +43,10 @@ describe('a node with another address', () => {
     const [cause, ...others] = await causes();
     assert.deepEqual([cause?.code, cause?.node, others], ['other-address', 'w1', []]);
     assert.equal(cause?.message, `w1 has the address 10.9.9.9 instead of ${addressOf('w1')}.`);
-    assert.ok(cause.way.text.includes(`reserve ${addressOf('w1')} for the MAC address MAC-w1 of w1.`), cause.way.text);
+    assert.ok(
+      cause.next.text.includes(`reserve ${addressOf('w1')} for the MAC address MAC-w1 of w1.`),
+      cause.next.text,
+    );
   });
 
   it('is found without the Kubernetes API if it has the address of another node', async () => {
@@ -53,8 +56,8 @@ describe('a node with another address', () => {
       first?.message,
       `w1 has the address ${addressOf('w2')} instead of ${addressOf('w1')}, which w2 has now.`,
     );
-    assert.equal(first.way.text, second?.way.text);
-    assert.match(first.way.text, /MAC-w1 of w1 and .* MAC-w2 of w2/);
+    assert.equal(first.next.text, second?.next.text);
+    assert.match(first.next.text, /MAC-w1 of w1 and .* MAC-w2 of w2/);
   });
 
   describe('while the Kubernetes API is down with it', () => {
@@ -86,7 +89,7 @@ describe('a node with another address', () => {
 
     it('is the first guess without a guest agent', async () => {
       const [cause] = await withAgent(() => Promise.reject(new Error('QEMU guest agent is not running')));
-      assert.match(cause?.way.text ?? '', /^If a console shows another address, reserve .* BC:24:11:00:00:01 of c1 /);
+      assert.match(cause?.next.text ?? '', /^If a console shows another address, reserve .* BC:24:11:00:00:01 of c1 /);
     });
   });
 
@@ -94,7 +97,7 @@ describe('a node with another address', () => {
     world.talos.machines.get(addressOf('w1'))!.uuid = 'of-a-stranger';
     const [cause] = await causes({ mayUseDhcp: false }, { kubernetes: { trouble: 'no route' } });
     assert.match(cause?.message ?? '', /^w1 cannot be reached, because another machine \(UUID of-a-stranger\) has its/);
-    assert.equal(cause?.way.text, 'Give that machine another address, or switch it off.');
+    assert.equal(cause?.next.text, 'Give that machine another address, or switch it off.');
   });
 
   it('is no cause while its machine answers at its own address, too', async () => {

@@ -23,12 +23,12 @@ function factsOf(...nodes: [Vm, Partial<NodeFacts>?][]): DiagnosisFacts {
   };
 }
 
-const kinds = (facts: DiagnosisFacts) => causesOf(facts).map(({ kind, node = 'all' }) => `${node}: ${kind}`);
+const kinds = (facts: DiagnosisFacts) => causesOf(facts).map(({ cause: { kind, node = 'all' } }) => `${node}: ${kind}`);
 
 describe('a cluster without a quorum', () => {
   it('starts a stopped control plane before it replaces a missing one', () => {
     const [first] = causesOf(factsOf(['gone'], ['stopped'], ['running']));
-    assert.deepEqual([first?.kind, first?.way.command], ['etcd quorum lost', ['prox-ops', 'start']]);
+    assert.deepEqual([first?.cause.kind, first?.next.command], ['etcd quorum lost', ['prox-ops', 'start']]);
   });
 
   it('starts a restored control plane only if the others are too few', () => {
@@ -40,12 +40,15 @@ describe('a cluster without a quorum', () => {
     const etcdSnapshot = { path: '/my files/etcd.db', at: Date.UTC(2027, 0, 2) };
     const causes = causesOf({ ...factsOf(['gone']), etcdSnapshot });
     assert.equal(causes[0]?.code, 'etcd-lost');
-    assert.match(causes[0].way.text, /destroy\n.* 2027-01-02: npx prox-ops rebuild --snapshot '\/my files\/etcd\.db'$/);
-    assert.ok(causes.every(({ way }) => way.command === undefined));
+    assert.match(
+      causes[0].next.text,
+      /destroy\n.* 2027-01-02: npx prox-ops rebuild --snapshot '\/my files\/etcd\.db'$/,
+    );
+    assert.ok(causes.every(({ next }) => next.command === undefined));
   });
 
   it('gets no advice to rebuild with an empty etcd', () => {
-    assert.doesNotMatch(causesOf(factsOf(['gone']))[0]!.way.text, /prox-ops rebuild/);
+    assert.doesNotMatch(causesOf(factsOf(['gone']))[0]!.next.text, /prox-ops rebuild/);
   });
 });
 

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { findProblems } from '../../../operations/src/preflight/findProblems';
 import { listsOf, takeClusterSnapshot } from '../../../operations/src/preflight/snapshot';
-import { mismatchText } from '../../../operations/src/runtime/errors';
 import type { BlockerCode } from '../../../operations/src/runtime/findings/findingCodes';
 import { LivedIn } from '../storage/livedIn';
 import { assertBlocks, blockers, change } from '../support/preflight';
@@ -51,7 +50,7 @@ describe('the plan and the first step of a node', () => {
       );
       assertBlocks(planned, code);
       await assert.rejects(home.firstStep(), ({ message }: Error) =>
-        planned.every((one) => message.includes(mismatchText(one)) && message.includes(one.next?.text ?? '')),
+        planned.every((one) => message.includes(one.message) && message.includes(one.next?.text ?? '')),
       );
     });
 

@@ -58,7 +58,7 @@ export class LivedIn {
     return (await this.findings(nodes, how))
       .filter(({ severity, topic }) => severity === 'blocker' || topic === 'storage')
       .map(
-        ({ severity, node = '-', object, code, found, next }) =>
+        ({ severity, node = '-', object, code, message, found = message, next }) =>
           `${severity} ${node} ${object}: ${code}: ${found} => ${next?.text.replaceAll('\n', ' ') ?? 'nothing to do'}`,
       )
       .join('\n');

@@ -95,14 +95,14 @@ type AnyFinding = Finding | PublishedFinding;
 export function blockers(findings: AnyFinding[]): string[] {
   return findings
     .filter(({ severity }) => severity === 'blocker')
-    .map(({ topic, code, object, found }) => `${topic} ${object}: ${code}: ${found}`);
+    .map(({ topic, code, object, message, found = message }) => `${topic} ${object}: ${code}: ${found}`);
 }
 
 /** Asserts a blocker with this code. Each fact must be in its object, in what it has found, or in its remedy. */
 export function assertBlocks(findings: AnyFinding[], code: BlockerCode, ...facts: string[]): void {
   const texts = findings
     .filter((one) => one.severity === 'blocker' && one.code === code)
-    .map(({ object, found, next }) => `${object}: ${found} -> ${next?.text ?? 'nothing to do'}`);
+    .map(({ object, message, found = message, next }) => `${object}: ${found} -> ${next?.text ?? 'nothing to do'}`);
   const hasFacts = (text: string): boolean => facts.every((fact) => text.includes(fact));
   assert.ok(texts.some(hasFacts), `no ${code} with ${facts.join(', ')} in ${JSON.stringify(findings, null, 1)}`);
 }

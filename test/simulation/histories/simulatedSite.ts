@@ -129,7 +129,13 @@ export class SimulatedHistory implements HistorySite {
     if (!status) throw new Error(printed);
     const { drifts: differences, unread, causes = [], state } = status;
     const isUnfinished = (state.lease?.inProgress.length ?? 0) > 0 || situation?.kind === 'half rolled';
-    return { differences, unread, causes, isUnfinished, printed };
+    return {
+      differences,
+      unread,
+      causes: causes.map(product('build/driver/show/json').causeJson),
+      isUnfinished,
+      printed,
+    };
   }
 
   /** What `prox-ops status` finds and prints. */

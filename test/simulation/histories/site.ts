@@ -1,4 +1,4 @@
-import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { OutageCause } from '../../../driver/run/results';
 import type { WayOut, Ways } from '@prox-ops/operations/runtime/findings/finding';
 import { parseAllDocuments } from 'yaml';
 import type { ActionId } from '../../../driver/plan/drift/actions';
@@ -33,7 +33,7 @@ export interface Blocker {
 export interface Status {
   differences: { node: string; text: string; ways?: Ways; action?: ActionId }[];
   unread: string[];
-  causes: Cause[];
+  causes: OutageCause[];
   /** What the command prints without `--json`. */
   printed?: string;
   /** A run has left a node out of service. */

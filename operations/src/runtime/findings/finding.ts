@@ -1,5 +1,7 @@
+import { pick } from 'es-toolkit/object/pick';
 import { uniqBy } from 'es-toolkit/array/uniqBy';
-import { listed, PreconditionFailed, type Mismatch, mismatchText } from '../errors.js';
+import { listed, PreconditionFailed } from '../errors.js';
+import type { CauseKind, SystemLayer } from './causeKinds.js';
 import type { BlockerCode, FindingCode } from './findingCodes.js';
 import type { NextAction } from './remedy.js';
 import type { FindingSubject } from './subject.js';
@@ -24,8 +26,13 @@ type Topic = (typeof TOPICS)[number];
 
 export const EFFECTS = ['data loss', 'downtime'] as const;
 
-/** A problem that a rollout would have. */
-export interface Finding extends Mismatch {
+/** Something that is wrong with the live cluster, or that would go wrong in a rollout. */
+export interface Finding {
+  /** Whole sentences: the consequence and its cause. */
+  message: string;
+  /** These two are only for values that a script would read: versions, sizes, counts. */
+  expected?: string | undefined;
+  found?: string | undefined;
   /** The kind of problem. Only findings of earlier releases have none. */
   code?: FindingCode;
   /** blocker: the rollout would stop, or must not start. warning: it continues, at this cost or after this wait. */
@@ -51,9 +58,23 @@ export interface Finding extends Mismatch {
   refusedAs?: BlockerCode;
   /** What to do. Absent: `message` says everything. */
   next?: WayOut;
-  /** What the diagnosis has found, if this follows from it. */
-  cause?: { kind: string; node?: string };
+  /** Only if the diagnosis has made this finding, or one from which it follows. */
+  cause?: {
+    kind: CauseKind;
+    layer: SystemLayer;
+    /** Absent: it is about the whole cluster. */
+    node?: string;
+    /** The node, or the cluster, does not serve. */
+    isDown: boolean;
+    /** It takes a control plane or all of them from the Kubernetes API. */
+    stopsApi: boolean;
+    /** Only for a node whose VM does not run: a clause that can follow "because". */
+    because?: string;
+  };
 }
+
+/** A finding of a rule that always fills in these fields. */
+export type FindingWith<Field extends keyof Finding> = Finding & Required<Pick<Finding, Field>>;
 
 /** An edit of the stack file. `key` is a path like `nodes.w1.host`. */
 export interface StackEdit {
@@ -84,7 +105,6 @@ export interface Ways {
 /** One finding, several or none. */
 export type FindingOrList = Finding | Finding[];
 
-/** `expected` and `found` are only for values that a script would read: versions, sizes, counts. */
 export type FindingDetails = Partial<Omit<Finding, 'code' | 'severity'>> & { object: string; message: string };
 
 /** No blocker is without a way out. One that is only text needs a person. */
@@ -104,15 +124,16 @@ interface Makers {
 export function findingsAbout(topic: Topic): Makers {
   const make =
     (severity: Finding['severity']) =>
-    (code: FindingCode, details: FindingDetails): Finding => {
-      const { expected = `no ${severity}`, found, message } = details;
-      return { code, severity, topic, ...details, expected, found: found || message };
-    };
+    (code: FindingCode, details: FindingDetails): Finding => ({ code, severity, topic, ...details });
   return { blocker: make('blocker'), warning: make('warning') };
 }
 
 /** A finding in JSON, in the event log and for programs of users. */
-export interface PublishedFinding extends Omit<Finding, 'code' | 'subject' | 'refusedAs'> {
+export interface PublishedFinding extends Omit<Finding, 'code' | 'subject' | 'refusedAs' | 'message' | 'cause'> {
+  message?: string;
+  expected: string;
+  found: string;
+  cause?: { kind: string; node?: string };
   /** The kind of problem, in kebab-case. It never changes, but a later release adds codes. Only findings of earlier releases have none. */
   code?: string;
   /** The text of `next`. It is never empty. */
@@ -123,12 +144,13 @@ export interface PublishedFinding extends Omit<Finding, 'code' | 'subject' | 're
 
 /** Names each field, so that a new field of `Finding` does not become public automatically. */
 export function published(finding: Finding): PublishedFinding {
-  const { code, severity, topic, node, object, expected, found, message } = finding;
-  const { effect, lost, workload, brokenNode, ways, next, cause } = finding;
+  const { code, severity, topic, node, object, expected = `no ${severity}`, found, message } = finding;
+  const { effect, lost, workload, brokenNode, ways, next } = finding;
+  const cause = finding.cause && pick(finding.cause, ['kind', 'node']);
   const optional = Object.entries({ code, node, message, effect, lost, workload, brokenNode, ways, next, cause });
   return {
     ...Object.fromEntries(optional.filter(([, value]) => value !== undefined)),
-    ...{ severity, topic, object, expected, found },
+    ...{ severity, topic, object, expected, found: found || message },
     remedy: next?.text ?? 'nothing to do',
     advice: next?.text ?? '',
   };
@@ -154,11 +176,12 @@ export function distinctFindings(findings: readonly Finding[]): Finding[] {
 export function refuseBlockers(findings: readonly Finding[], then?: NextAction): void {
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
   if (blockers.length === 0) return;
-  const all = (text: (finding: Finding) => string): string => listed([...new Set(blockers.map(text))], 8);
+  const all = (text: (finding: PublishedFinding) => string): string =>
+    listed([...new Set(blockers.map(published).map(text))], 8);
   const fix = [...new Set(blockers.flatMap(({ next }) => next?.text ?? []))].slice(0, 8).join('\n');
   const [expected, found] = [all((one) => one.expected), all((one) => `${one.object}: ${one.found}`)];
   const message = firstMessages(
-    blockers.map((one) => mismatchText(one)),
+    blockers.map((one) => one.message),
     8,
   ).join(' ');
   throw new PreconditionFailed({ message, expected, found, remedy: then ? { ...then, fix } : fix || undefined });

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { type Cause, firstCause } from '@prox-ops/operations/diagnosis/cause';
+import { type Diagnosed, firstCause } from '@prox-ops/operations/diagnosis/cause';
+import type { CauseKind } from '@prox-ops/operations/runtime/findings/causeKinds';
 import { withCertificates } from '../../../simulation/credentials';
 import { edited } from '../../../simulation/histories/edits';
 import { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
@@ -54,7 +55,7 @@ const DRAINING = ['roll', 'reboot', 'rollback', 'host drain'];
 const WITHOUT_PROXMOX = ['roll', 'rollback', 'host drain'];
 
 /** The commands that refuse to change the node OTHER while the Kubernetes API is up. Default: those that drain it. */
-const REFUSING: Partial<Record<Cause['kind'], string[]>> = {
+const REFUSING: Partial<Record<CauseKind, string[]>> = {
   'proxmox silent': WITHOUT_PROXMOX,
   'token refused': WITHOUT_PROXMOX,
   'certificate authority': WITHOUT_PROXMOX,
@@ -144,10 +145,10 @@ describe('I18: every command names the same cause and the same first step', () =
     it(`${kind}, with the Kubernetes API ${api}`, async () => {
       const site = await arranged(trouble, api);
       const { status, situation, printed } = await site.readStatus();
-      const causes: Cause[] = status?.causes ?? situation?.causes ?? [];
-      const cause = causes.find((one) => one.kind === kind && one.node === trouble.node);
+      const causes: Diagnosed[] = status?.causes ?? situation?.causes ?? [];
+      const cause = causes.find((one) => one.cause.kind === kind && one.node === trouble.node);
       assert.ok(cause, printed);
-      const { way, message } = trouble.node === undefined ? cause : firstCause(causes, trouble.node)!;
+      const { next: way, message } = trouble.node === undefined ? cause : firstCause(causes, trouble.node)!;
       const wrong: string[] = [];
       const expectStep = (command: string, text: string): void => {
         if (way.text.split('\n').some((line) => !text.includes(line)))
@@ -161,7 +162,7 @@ describe('I18: every command names the same cause and the same first step', () =
         if (command === 'up' && trouble.isInRollout) continue;
         const outcome = await outcomeOf(site, command, act);
         expectStep(command, outcome.printed);
-        const isBlocked = (REFUSING[kind as Cause['kind']] ?? DRAINING).includes(command);
+        const isBlocked = (REFUSING[kind as CauseKind] ?? DRAINING).includes(command);
         if (
           api === 'up' &&
           !trouble.isInRollout &&

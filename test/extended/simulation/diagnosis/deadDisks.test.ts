@@ -11,7 +11,7 @@ const { planText } = product('build/driver/show/planView');
 
 const causesOf = async ({ site }: BadDay): Promise<string[]> => {
   const { status, situation } = await site.readStatus();
-  return (status?.causes ?? situation?.causes ?? []).map(({ node = 'all', kind }) => `${node}: ${kind}`);
+  return (status?.causes ?? situation?.causes ?? []).map(({ cause: { node = 'all', kind } }) => `${node}: ${kind}`);
 };
 const volumesOn = ({ site }: BadDay, storage: string): string[] =>
   site.proxmox.site.volumes.all().flatMap((one) => (one.storage === storage ? one.volid : []));

@@ -72,7 +72,7 @@ describe('the advice for several broken nodes', function () {
       const day = await withTroubles(troubles);
       const { causes = [] } = (await day.site.readStatus()).status!;
       assert.equal(new Set(causes.flatMap(({ node }) => node ?? [])).size, 2);
-      const way = causes.find((cause) => cause.way.command?.includes('--replace'))?.way;
+      const way = causes.find((cause) => cause.next.command?.includes('--replace'))?.next;
       if (!way) return;
       for (const words of way.first ?? []) await day.site.shell(words, way.host);
       const { exitCode, printed } = await day.run(way.command!.slice(1).join(' '));

@@ -2,7 +2,7 @@ import { KubernetesError } from '@prox-ops/operations/clients/kubernetes';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { EtcdStatus } from '@prox-ops/operations/clients/talosOutput';
-import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { CauseKind } from '@prox-ops/operations/runtime/findings/causeKinds';
 import { createAuthority, issue } from '../../../../lab/world/certificates.js';
 import type { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
 import type { Session } from '../../../simulation/world/session';
@@ -163,7 +163,7 @@ async function expireCertificates(site: ProxmoxHistory): Promise<End> {
 }
 
 /** One way to bring about each row of the table. */
-export const TROUBLES: Record<Cause['kind'], Trouble> = {
+export const TROUBLES: Record<CauseKind, Trouble> = {
   'proxmox silent': withoutProxmox({ code: 'ETIMEDOUT' }),
   'token refused': {
     make: ({ hosts }) => {

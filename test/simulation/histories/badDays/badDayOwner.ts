@@ -1,4 +1,4 @@
-import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { OutageCause } from '../../../../driver/run/results';
 import type { WayOut } from '@prox-ops/operations/runtime/findings/finding';
 import type { Random } from '../../random';
 import type { Step } from '../draw';
@@ -71,7 +71,7 @@ export class BadDayOwner extends TrappedOwner {
   }
 
   /** The cause with this advice, if that is a data disk which its VM owned. */
-  private async lostDisk(way: WayOut): Promise<Cause | undefined> {
+  private async lostDisk(way: WayOut): Promise<OutageCause | undefined> {
     const { status } = this.hadOutage && !way.command ? await this.site.readStatus() : {};
     return status?.causes?.find((cause) => cause.kind === 'disk lost' && cause.way.text === way.text);
   }
@@ -117,7 +117,7 @@ export class BadDayOwner extends TrappedOwner {
   }
 
   /** The advice for a VM that has lost its own data disk. */
-  private restoreVm({ node = '', way }: Cause): Promise<void> {
+  private restoreVm({ node = '', way }: OutageCause): Promise<void> {
     const [scene, vm] = [this.scene(), this.site.proxmox.site.vms.find(this.stack.nodes[node]!.vmId)!];
     this.tell(way.text);
     return this.site.inProxmox(async () => void (await scene.restore(scene.backupOf(vm), vm, { force: 1 })));
@@ -134,6 +134,6 @@ export class BadDayOwner extends TrappedOwner {
   }
 }
 
-function isNamed({ kinds, names = '' }: Lasting, { kind, message, way }: Cause): boolean {
-  return kinds.includes(kind) && `${message} ${way.text}`.includes(names);
+function isNamed({ kinds, names = '' }: Lasting, { kind, message, way }: OutageCause): boolean {
+  return kinds.some((one) => one === kind) && `${message} ${way.text}`.includes(names);
 }

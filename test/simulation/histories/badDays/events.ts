@@ -1,4 +1,5 @@
-import type { Cause } from '@prox-ops/operations/diagnosis/cause';
+import type { OutageCause } from '../../../../driver/run/results';
+import type { CauseKind } from '@prox-ops/operations/runtime/findings/causeKinds';
 import type { Random } from '../../random';
 import type { StackView } from '../edits';
 import type { ProxmoxHistory } from '../proxmoxHistory';
@@ -8,10 +9,10 @@ import type { Outages } from './outages';
 /** An outage that only a person can end. The owner does that only if the first advice names it. */
 export interface Lasting {
   /** The kinds of cause that name it. */
-  kinds: Cause['kind'][];
+  kinds: CauseKind[];
   /** What the message must contain besides. */
   names?: string;
-  end: (cause: Cause) => Promise<void> | void;
+  end: (cause: OutageCause) => Promise<void> | void;
   /** Default: once `end` was called. */
   isOver?: () => boolean;
 }

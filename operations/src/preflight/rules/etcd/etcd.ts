@@ -17,12 +17,17 @@ import type { ChangeForRules } from '../../request.js';
 import { proxOps } from '../../../runtime/findings/remedy.js';
 import { counted, ended, capitalized, sentence } from '../../../runtime/words.js';
 import { command, person } from '../../../runtime/findings/ways.js';
-import { type Cause, firstCause, fieldsOfCause } from '../../../diagnosis/cause.js';
+import { type Diagnosed, firstCause } from '../../../diagnosis/cause.js';
 
 const { blocker, warning } = findingsAbout('etcd');
 
 /** A control plane that leaves must not be needed for the quorum. */
-export function quorumFindings(view: EtcdView, changes: ChangeForRules[], runner: Runner, causes: Cause[]): Finding[] {
+export function quorumFindings(
+  view: EtcdView,
+  changes: ChangeForRules[],
+  runner: Runner,
+  causes: Diagnosed[],
+): Finding[] {
   return changes.flatMap((change, index) => {
     if (change.role !== 'controlplane' || !leavesService(change)) return [];
     const isLeftAlone = voters(view).length > 1 && votersAfter(view, changes.slice(0, index)) === 1;
@@ -66,7 +71,7 @@ export function noSnapshotFindings(changes: ChangeForRules[]): Finding[] {
   ];
 }
 
-function withoutMember(view: EtcdView, change: ChangeForRules, runner: Runner, causes: Cause[]): FindingOrList {
+function withoutMember(view: EtcdView, change: ChangeForRules, runner: Runner, causes: Diagnosed[]): FindingOrList {
   const { name, address, vmAddress = address } = change;
   if (address && vmAddress && vmAddress !== address && memberAt(view, vmAddress)?.hostname === name)
     return otherAddress(name, vmAddress);
@@ -143,7 +148,7 @@ export function memberFindings(
   all: EtcdView,
   controlPlanes: string[],
   changes: ChangeForRules[],
-  { away, nodes, causes }: { away: readonly string[]; nodes: Node[]; causes: Cause[] },
+  { away, nodes, causes }: { away: readonly string[]; nodes: Node[]; causes: Diagnosed[] },
 ): Finding[] {
   const [first] = changes;
   const absent = all.members.filter(({ hostname }) => away.includes(hostname));
@@ -187,10 +192,11 @@ export function memberFindings(
 function becauseOf(
   node: string,
   message: string,
-  causes: Cause[],
+  causes: Diagnosed[],
 ): WithWayOut & Partial<Finding> & { message: string } {
-  const cause = firstCause(causes, node);
-  if (!cause) return { message, next: command('see why', 'health'), ...(node && { brokenNode: node }) };
-  const told = cause.kind === 'etcd member down' ? message : `${message} ${cause.message}`;
-  return { brokenNode: node, message: told, ...fieldsOfCause(cause) };
+  const first = firstCause(causes, node);
+  if (!first) return { message, next: command('see why', 'health'), ...(node && { brokenNode: node }) };
+  const { cause, next } = first;
+  const told = cause.kind === 'etcd member down' ? message : `${message} ${first.message}`;
+  return { brokenNode: node, message: told, cause, next };
 }

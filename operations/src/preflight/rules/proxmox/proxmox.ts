@@ -1,3 +1,4 @@
+import { pick } from 'es-toolkit/object/pick';
 import { sumBy } from 'es-toolkit/math/sumBy';
 import { LOCK_MINUTES } from '../../../clients/proxmox/locks.js';
 import { canStore, type ProxmoxSite, type SiteGuest } from '../../../clients/proxmox/inventory.js';
@@ -14,7 +15,6 @@ import { person } from '../../../runtime/findings/ways.js';
 import { aboutHost, aboutVm } from '../../../runtime/findings/subject.js';
 import { diskSpaceFindings } from './diskSpace.js';
 import { newVmFindings } from './newVms.js';
-import { fieldsOfCause } from '../../../diagnosis/cause.js';
 import { hostCause } from '../../../diagnosis/causes.js';
 import { looksLikeOurs, looksLikeOurTemplate } from '../../../deletion/identity.js';
 import { GIB, MIB } from '../../../runtime/sizes.js';
@@ -53,7 +53,7 @@ function hostUnavailable(site: ProxmoxSite, { name: node, host }: Pick<NodeChang
   if (host === undefined || (known?.online && !known.isStale)) return [];
   const trouble = known?.online ? 'reports no current data: its service pvestatd hangs' : 'is offline';
   const [why, way] = known
-    ? [trouble, fieldsOfCause(hostCause(site, node, host)!)]
+    ? [trouble, pick(hostCause(site, node, host)!, ['cause', 'next'])]
     : ['is not in the Proxmox cluster', { next: person(`Give ${node} another host in the stack file.`) }];
   const message = `${node} cannot be changed, because its host ${host} ${why}.`;
   return blocker('host-unavailable', { node, ...aboutHost(host), message, ...way });

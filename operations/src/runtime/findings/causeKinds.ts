@@ -1,0 +1,44 @@
+/* The causes that the diagnosis knows. Scripts decide by their kinds, so a released one never changes. */
+
+/** In the order in which things are put right: each needs those before it. */
+export const LAYERS = ['proxmox', 'host', 'vm', 'disks', 'power', 'talos', 'etcd', 'kubernetes'] as const;
+export type SystemLayer = (typeof LAYERS)[number];
+
+export type NodeKind =
+  | `host ${'changed' | 'statistics' | 'removed' | 'lost' | 'offline' | 'silent'}`
+  | `vm ${'changed' | 'missing' | 'paused' | 'hibernates' | 'stopped'}`
+  | `disk ${'changed' | 'lost'}`
+  | 'storage unavailable'
+  | 'etcd too old'
+  | `release ${'does not boot' | 'reverted'}`
+  | 'other address'
+  | 'other authorities'
+  | 'no configuration'
+  | 'machine silent'
+  | 'talos silent'
+  | 'etcd member down'
+  | 'api server down'
+  | 'unregistered'
+  | 'leftover node'
+  | 'not ready'
+  | 'pressure';
+
+export type ClusterKind =
+  | 'proxmox silent'
+  | 'token refused'
+  | `certificate ${'authority' | 'name' | 'time'}`
+  | 'no quorum'
+  | 'no third vote'
+  | 'clock wrong'
+  | 'certificates expired'
+  | 'state outdated'
+  | 'machines silent'
+  | 'etcd quorum lost'
+  | 'etcd lost'
+  | 'etcd full'
+  | 'etcd nearly full'
+  | 'no leader'
+  | 'api refuses'
+  | 'api silent';
+
+export type CauseKind = NodeKind | ClusterKind;

@@ -1,5 +1,5 @@
 import type { Kubernetes } from '../clients/kubernetes.js';
-import { namespacedName, type KubeObject, type Pod } from '../clients/kubernetesObjects.js';
+import { namespacedName, type KubeObject } from '../clients/kubernetesObjects.js';
 import { listIfAllowed } from '../clients/listIfAllowed.js';
 import { skipped, symptom, verdict, type Check, type Symptom } from '../cluster/check.js';
 import { fluxObjects } from './flux.js';
@@ -22,8 +22,8 @@ export function applicationsCheck(installed: Tool | undefined): Check {
     id: 'repository',
     describe: 'Flux has begun to install the repository, and Argo CD has installed it',
     how: 'Kubernetes: Kustomizations, HelmReleases and Applications',
-    run: async ({ session: { kubernetes } }) => {
-      const pods = (await kubernetes.list<Pod>('/api/v1/pods')) ?? [];
+    run: async ({ session: { kubernetes }, view }) => {
+      const pods = await view.pods();
       const names = pods.map(({ metadata: { labels = {} } }) => labels['app.kubernetes.io/name'] ?? labels['app']);
       const runs = (tool: Tool): boolean => installed === tool || names.some((name = '') => PODS[tool].test(name));
       if (!runs('flux') && !runs('argocd')) return skipped('no Flux and no Argo CD');

@@ -1,4 +1,4 @@
-import { namespacedName, type ObjectWithConditions, type Node, type Pod } from '../clients/kubernetesObjects.js';
+import { namespacedName, type ObjectWithConditions, type Pod } from '../clients/kubernetesObjects.js';
 import type { NodesAndPods } from '../workloads/objects.js';
 import { crashes, daemonsOf, idOf, OSD, whyStatusIsOutdated, purgeCommand } from '../storage/rookCeph/daemons.js';
 import { cephAdvice, endsByItself, isAcceptable, type ReportedCode } from '../storage/cephCodes.js';
@@ -14,7 +14,7 @@ import {
   unexplainedHealth,
   withMessage,
 } from '../storage/rookCeph/health.js';
-import { skipped, verdict, type Check, type CheckContext, type Symptom } from '../cluster/check.js';
+import { skipped, verdict, type Check, type CheckRound, type Symptom } from '../cluster/check.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { ended, sentence } from '../runtime/words.js';
 
@@ -29,14 +29,10 @@ export const cephCheck: Check = {
 };
 
 /** @returns undefined without Ceph. */
-export async function cephProblems({ session, settings }: CheckContext): Promise<Symptom[] | undefined> {
-  const { kubernetes } = session;
-  const clusters = await kubernetes.list<ObjectWithConditions>('/apis/ceph.rook.io/v1/cephclusters');
+export async function cephProblems({ session, settings, view }: CheckRound): Promise<Symptom[] | undefined> {
+  const clusters = await session.kubernetes.list<ObjectWithConditions>('/apis/ceph.rook.io/v1/cephclusters');
   if (!clusters || clusters.length === 0) return undefined;
-  const [pods = [], nodes = []] = await Promise.all([
-    kubernetes.list<Pod>('/api/v1/pods'),
-    kubernetes.list<Node>('/api/v1/nodes'),
-  ]);
+  const [pods, nodes] = await Promise.all([view.pods(), view.nodes()]);
   return clusters.flatMap((ceph) => {
     const found = problemOf(ceph, { pods, nodes }, settings.acceptedCephWarnings ?? []);
     if (!found) return [];

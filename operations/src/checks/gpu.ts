@@ -15,7 +15,7 @@ export const gpuCheck: Check = {
   how: 'Kubernetes: nvidia.com/gpu in capacity and allocatable of every Node',
   excusable: true,
   run: async (ctx) => {
-    const all = (await ctx.session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
+    const all = await ctx.view.nodes();
     const nodes = all.filter((node) => hasGpu(node) && isChecked(ctx, node.metadata.name));
     if (nodes.length === 0) return skipped('no node with a GPU');
     const slices = (await readSlices(ctx.session.kubernetes)) ?? [];

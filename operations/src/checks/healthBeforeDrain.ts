@@ -11,6 +11,7 @@ import { storageBeforeCheck } from './storage.js';
 import type { Step } from '../step/step.js';
 import { recordProgress, type HeldLease } from '../lease/rolloutLease.js';
 import { type Mismatch, mismatchText } from '../runtime/errors.js';
+import type { ClusterView } from '../cluster/view.js';
 
 /**
  * Health checks that also run before a node is drained. Existing failures that are excusable are recorded in the lease,
@@ -57,10 +58,14 @@ function isExcusable({ id, result }: CheckReport): boolean {
 }
 
 /** Runs the checks before the drain. Sends only reads, and never throws. @param failedFlux see `waitForFlux`. */
-export function healthBeforeDrain(ctx: CheckContext, failedFlux?: ReadonlySet<string>): Promise<HealthReport> {
+export function healthBeforeDrain(
+  ctx: CheckContext,
+  view?: ClusterView,
+  failedFlux?: ReadonlySet<string>,
+): Promise<HealthReport> {
   const flux = fluxBeforeCheck(failedFlux);
   const checks = BEFORE_CHECKS.map((check) => (check.id === flux.id ? flux : check));
-  return runChecks(ctx, checks);
+  return runChecks(ctx, checks, {}, view);
 }
 
 /** Records existing failures in the lease: the join may run in another process, days later. */

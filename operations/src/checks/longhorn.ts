@@ -1,9 +1,10 @@
 import { leftToRebuild, usedVolumes, type UsedVolume } from '../storage/longhorn/progress.js';
 import { skipped, verdict, type Check, type Symptom } from '../cluster/check.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
-import { holds, type Node } from '../clients/kubernetesObjects.js';
+import { holds } from '../clients/kubernetesObjects.js';
 import { counted } from '../runtime/words.js';
 import { isReplaced, isUnchecked, LONGHORN_API, type LonghornNode } from '../storage/longhorn/objects.js';
+import type { ClusterView } from '../cluster/view.js';
 
 /** After a node was replaced without its data disk, Longhorn copies its replicas again before the next node leaves. */
 export const longhornCheck: Check = {
@@ -11,13 +12,13 @@ export const longhornCheck: Check = {
   describe: 'Longhorn has all replicas of the volumes that pods use',
   how: 'Kubernetes: Longhorn volumes, engines and nodes',
   excusable: true,
-  run: async ({ session, excused = [] }) => {
+  run: async ({ session, view, excused = [] }) => {
     const volumes = await usedVolumes(session.kubernetes);
     if (!volumes) return skipped('no Longhorn');
     const problems = volumes.filter(({ robustness }) => robustness !== 'healthy').flatMap(problemsOf);
     // Another member of a batch gets its disks back at its own turn.
     const counts = (node: string): boolean => !excused.includes(node);
-    const disks = await Promise.all([replacedDisks, uncheckedDisks].map((find) => find(session.kubernetes, counts)));
+    const disks = await Promise.all([replacedDisks(session.kubernetes, counts), uncheckedDisks(view, counts)]);
     return verdict([...disks.flat(), ...problems], 'healthy volumes', counted(volumes.length, 'volume'));
   },
 };
@@ -41,15 +42,15 @@ export async function replacedDisks(kubernetes: Kubernetes, counts: (node: strin
 }
 
 /** Until Longhorn has looked at the disks of a returned node, its replicas do not count, and the next node could not leave. */
-async function uncheckedDisks(kubernetes: Kubernetes, counts: (node: string) => boolean): Promise<Symptom[]> {
-  const unchecked = ((await kubernetes.list<LonghornNode>(`${LONGHORN_API}/nodes`)) ?? [])
+async function uncheckedDisks(view: ClusterView, counts: (node: string) => boolean): Promise<Symptom[]> {
+  const unchecked = ((await view.session.kubernetes.list<LonghornNode>(`${LONGHORN_API}/nodes`)) ?? [])
     .filter(({ status }) =>
       Object.values(status?.diskStatus ?? {}).some((disk) => isUnchecked(disk) && disk.storageScheduled),
     )
     .map(({ metadata }) => metadata.name)
     .filter(counts);
   if (unchecked.length === 0) return [];
-  return ((await kubernetes.list<Node>('/api/v1/nodes')) ?? [])
+  return (await view.nodes())
     .filter((node) => unchecked.includes(node.metadata.name) && holds(node, 'Ready'))
     .map(({ metadata: { name } }) => ({
       key: `disks of ${name}`,

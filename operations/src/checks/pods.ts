@@ -31,7 +31,7 @@ function podsCheckWith(problemsOf: (pod: Pod, now: number) => Trouble[]): Check 
     how: 'Kubernetes: phase, conditions and waiting containers of every Pod',
     excusable: true,
     run: async (ctx) => {
-      const all = (await ctx.session.kubernetes.list<Pod>('/api/v1/pods')) ?? [];
+      const all = await ctx.view.pods();
       const pods = all.filter((pod) => isChecked(ctx, pod.spec?.nodeName) && !awaitsNewerApi(pod, all));
       const now = ctx.clock.now();
       const problems = pods.flatMap((pod) =>

@@ -1,13 +1,6 @@
 import { sum } from 'es-toolkit/math/sum';
 import { KubernetesError, KubernetesUnreachable } from '../clients/kubernetes.js';
-import {
-  talosAddress,
-  namespacedName,
-  type KubeObject,
-  type Node,
-  type Pod,
-  type Volume,
-} from '../clients/kubernetesObjects.js';
+import { talosAddress, namespacedName, type KubeObject, type Pod, type Volume } from '../clients/kubernetesObjects.js';
 import { TalosError, type TalosCli } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import { skipped, verdict, type Check, type CheckContext, symptom } from '../cluster/check.js';
@@ -18,6 +11,7 @@ import { fluxObjects } from './flux.js';
 import type { Writer } from './retries.js';
 import { awaitHealthy, CHECKS, type HealthReport } from './runner.js';
 import { MIB } from '../runtime/sizes.js';
+import { ClusterView } from '../cluster/view.js';
 
 type Destination = KubeObject<{ paused?: boolean; trigger?: { manual?: string } }, { lastManualSync?: string }>;
 
@@ -110,12 +104,8 @@ class Restores {
   }
 
   private async measureVolumes(): Promise<void> {
-    const { kubernetes } = this.ctx.session;
-    const [pods = [], volumes = [], nodes = []] = await Promise.all([
-      kubernetes.list<Pod>('/api/v1/pods'),
-      kubernetes.list<Volume>('/api/v1/persistentvolumes'),
-      kubernetes.list<Node>('/api/v1/nodes'),
-    ]);
+    const view = new ClusterView(this.ctx.session, this.ctx.access.controlPlanes);
+    const [pods, volumes, nodes] = await Promise.all([view.pods(), view.volumes(), view.nodes()]);
     const movers = pods.filter(({ metadata, status }) => MOVER.test(metadata.name) && status?.phase === 'Running');
     this.isCopying = movers.length > 0;
     const measured = movers.map(async (pod) => {

@@ -1,7 +1,16 @@
 import { LeaseLost, messageOf, mismatchText } from '../runtime/errors.js';
 import { OVER, Progress, until, WaitTimeout, type RemainingWork, type PollResult } from '../runtime/time/waiting.js';
 import { withoutKnown, type Baseline } from '../cluster/baseline.js';
-import { symptomsText, type Check, type CheckContext, type CheckResult, type Symptom, fail } from '../cluster/check.js';
+import {
+  symptomsText,
+  type Check,
+  type CheckContext,
+  type CheckResult,
+  type Symptom,
+  fail,
+  newRound,
+  type CheckRound,
+} from '../cluster/check.js';
 import { dnsCheck } from './dns.js';
 import { fluxCheck } from './flux.js';
 import { gpuCheck } from './gpu.js';
@@ -13,6 +22,7 @@ import { Retries, type Writer } from './retries.js';
 import { storageCheck } from './storage.js';
 import { counted, ended, named } from '../runtime/words.js';
 import { podWarningEvents } from '../cluster/timeoutReasons.js';
+import type { ClusterView } from '../cluster/view.js';
 
 /** The health checks of a cluster, in the order in which they are shown. */
 export const CHECKS: readonly Check[] = [
@@ -58,13 +68,16 @@ const STUCK_AFTER = 30 * 60_000;
 /**
  * Runs all checks once, each for at most `healthCheckTimeout`. An error in a check counts as its failure.
  * @param baseline problems that already existed, and that are ignored now.
+ * @param view of a pass that the checks are part of. Default: they read afresh.
  * @throws LeaseLost only: another run holds the lease now, and decides.
  */
 export async function runChecks(
   ctx: CheckContext,
   checks: readonly Check[] = CHECKS,
   baseline: Baseline = {},
+  view?: ClusterView,
 ): Promise<HealthReport> {
+  const round = newRound(ctx, view);
   const seconds = ctx.settings.healthCheckTimeout;
   const timer = new AbortController();
   const late = ctx.clock.delay(seconds * 1000, timer.signal).then(() => `no result within ${seconds} s`);
@@ -72,7 +85,7 @@ export async function runChecks(
   late.catch(() => undefined);
   const run = async (check: Check): Promise<CheckReport> => {
     const { id, describe, how } = check;
-    return { id, describe, how, result: withoutKnown(check, await runOne(check, ctx, late), baseline) };
+    return { id, describe, how, result: withoutKnown(check, await runOne(check, round, late), baseline) };
   };
   try {
     return summariseChecks(await Promise.all(checks.map(run)));
@@ -81,7 +94,7 @@ export async function runChecks(
   }
 }
 
-async function runOne(check: Check, ctx: CheckContext, late: Promise<string>): Promise<CheckResult> {
+async function runOne(check: Check, ctx: CheckRound, late: Promise<string>): Promise<CheckResult> {
   const failed = (found: string): ReturnType<typeof fail> =>
     fail(check.describe, found, `The check '${check.id}' could not finish: ${ended(found)}`);
   try {

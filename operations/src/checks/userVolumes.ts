@@ -1,4 +1,4 @@
-import { holds, talosAddress, type Node } from '../clients/kubernetesObjects.js';
+import { holds, talosAddress } from '../clients/kubernetesObjects.js';
 import { describeMissing, missingVolumes } from '../storage/dataDisk.js';
 import { askNodes } from '../clients/askNodes.js';
 import { isChecked, verdict, type Check, type CheckContext, type Symptom, symptom } from '../cluster/check.js';
@@ -16,8 +16,7 @@ export const userVolumesCheck: Check = {
   describe: 'Talos has mounted every user volume, and can open all volumes at the next boot',
   how: 'Talos: volumestatuses, mountstatuses and machineconfig of every node that is Ready. Proxmox: the disks of its VM',
   run: async (ctx) => {
-    const { kubernetes } = ctx.session;
-    const nodes = ((await kubernetes.list<Node>('/api/v1/nodes')) ?? []).flatMap((node) => {
+    const nodes = (await ctx.view.nodes()).flatMap((node) => {
       const address = talosAddress(node);
       const { name } = node.metadata;
       return address !== undefined && holds(node, 'Ready') && isChecked(ctx, name) ? [{ name, address }] : [];

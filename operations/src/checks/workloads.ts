@@ -28,9 +28,9 @@ export function workloadsCheck(records: readonly ServedByNode[]): Check {
     id: 'workloads',
     describe: 'the workloads, devices, networks and CSI drivers that the node served are back',
     how: 'Kubernetes: Pods and their controllers, allocatable of the Node, its CSINode and ResourceSlices; Talos: its links',
-    run: async ({ session, clock }) => {
+    run: async ({ session, view, clock }) => {
       if (records.every(servesNothing)) return skipped('no record of anything to wait for');
-      const cluster = await readServing(session.kubernetes, records);
+      const cluster = await readServing(view, records);
       const links = await Promise.all(records.map((served) => missingLinks(session, served, cluster.nodes)));
       const missing = [...links.flat(), ...missingOf(records, cluster, clock.now())];
       return verdict(missing, 'everything that the node served', 'all are back');

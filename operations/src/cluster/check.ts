@@ -5,6 +5,7 @@ import { listed, type Mismatch } from '../runtime/errors.js';
 import { firstMessages } from '../runtime/findings/finding.js';
 import { ended } from '../runtime/words.js';
 import type { PodReference } from './timeoutReasons.js';
+import { ClusterView } from './view.js';
 
 /** What a check works with. */
 export interface CheckContext {
@@ -24,6 +25,16 @@ export interface CheckContext {
   members?: readonly string[];
   /** Those of them whose VM must have data disks. */
   withDataDisks?: NodeTarget[];
+}
+
+/** One round of checks. They all see the same cluster. */
+export interface CheckRound extends CheckContext {
+  view: ClusterView;
+}
+
+/** @param view of a pass that has just begun. Default: the round is a pass of its own. */
+export function newRound(ctx: CheckContext, view = new ClusterView(ctx.session, ctx.access.controlPlanes)): CheckRound {
+  return { ...ctx, view };
 }
 
 /** Whether problems of this node count. */
@@ -82,7 +93,7 @@ export interface Check {
   /** Problems that existed before a replacement are reported, but do not make it fail. */
   excusable?: true;
   /** Checks once. An error counts as a failed check. */
-  run: (ctx: CheckContext) => Promise<CheckResult>;
+  run: (ctx: CheckRound) => Promise<CheckResult>;
 }
 
 export function pass(found: string): CheckResult {

@@ -1,5 +1,5 @@
 import { holds, type Node } from '../clients/kubernetesObjects.js';
-import { type Check, type CheckContext, isChecked, type Symptom, verdict, symptom } from './check.js';
+import { type Check, type CheckContext, isChecked, type Symptom, verdict, symptom, type CheckRound } from './check.js';
 import { etcdCheck, etcdState, type State } from './etcdCheck.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { counted, named } from '../runtime/words.js';
@@ -38,8 +38,8 @@ export const nodesCheck: Check = {
   },
 };
 
-async function nodesState(ctx: CheckContext): Promise<State> {
-  const all = (await ctx.session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
+async function nodesState(ctx: CheckRound): Promise<State> {
+  const all = await ctx.view.nodes();
   const nodes = all.filter(({ metadata }) => isChecked(ctx, metadata.name));
   const problems: (string | Symptom)[] = nodes.flatMap((node) => {
     const { name } = node.metadata;

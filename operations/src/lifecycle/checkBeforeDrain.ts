@@ -30,7 +30,9 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
     lease,
     hasVm: await plannedVm(step),
     nodes: once(async () => (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? []),
-    health: once(() => healthBeforeDrain({ session, settings, access: inputs.access, clock: ctx.clock }, failedFlux)),
+    health: once(() =>
+      healthBeforeDrain({ session, settings, access: inputs.access, clock: ctx.clock }, undefined, failedFlux),
+    ),
   };
   for (const rule of NODE_RULES) if (rule.beforeNode(leaving)) await rule.refuse(step, leaving);
 

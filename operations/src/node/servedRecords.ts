@@ -10,6 +10,7 @@ import { claimableOn, readSlices } from '../workloads/resourceSlices.js';
 import { servesNothing, servedBy, withoutAccepted, type ServedByNode } from '../workloads/served.js';
 import { recordEarlier, recordProgress, releaseLease, requireLease, type HeldLease } from '../lease/rolloutLease.js';
 import { podWarningEvents } from '../cluster/timeoutReasons.js';
+import { ClusterView } from '../cluster/view.js';
 
 /** Milliseconds. */
 const LOOK_EVERY = 5_000;
@@ -25,7 +26,7 @@ export async function recordServed(step: Step, { record, progress }: HeldLease, 
   if (!node || progress.served || cordonedByUs(node)) return true;
   // Only the first member of a batch waits: after its drain, pods are on their way.
   if (record.inProgress.length === 1 && (await waitedForEarlier(step, node))) return false;
-  const pods = (await step.session.kubernetes.list<Pod>('/api/v1/pods')) ?? [];
+  const pods = await ClusterView.of(step).pods();
   await recordProgress(step, { served: await readServed(step, node, pods) });
   return true;
 }
@@ -75,7 +76,7 @@ async function reviewEarlier(step: Step, node: Node): Promise<MissingWorkload[]>
   const { earlier = [] } = (await requireLease(step)).record;
   if (earlier.length === 0) return [];
   const records = earlier.map((one) => withoutAccepted(one, step.settings));
-  const cluster = await readServing(step.session.kubernetes, records);
+  const cluster = await readServing(ClusterView.of(step), records);
   const moment = { run: step.ctx.runId, now: step.ctx.clock.now() };
   const { nodes } = cluster;
   const kept = records.flatMap((one): EarlierNode[] => {

@@ -14,8 +14,8 @@ export function membersCheck({ nodes }: ExpectedCluster, reader: MachineReader):
     id: 'members',
     describe: 'Kubernetes and Talos discovery have exactly the nodes of the stack file, each on its own machine',
     how: 'Kubernetes: Nodes, systemUUID; talosctl get members on one control plane',
-    run: async ({ session, access }) => {
-      const registered = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
+    run: async ({ view, access }) => {
+      const registered = await view.nodes();
       const discovery = await discoveryProblems(nodes, registered, reader, access.controlPlanes);
       const problems = [...registeredProblems(nodes, registered), ...discovery];
       return verdict(

@@ -1,4 +1,4 @@
-import { namespacedName, type VolumeClaim, type Condition, type KubeObject } from '../clients/kubernetesObjects.js';
+import { namespacedName, type Condition, type KubeObject } from '../clients/kubernetesObjects.js';
 import { readView, wantedPlaces, type LinstorView } from '../storage/linstor/placement.js';
 import { diskfulOf, replicaHasData } from '../storage/linstor/rules.js';
 import { skipped, verdict, type Check, symptom, type Symptom } from '../cluster/check.js';
@@ -34,8 +34,8 @@ export const claimsCheck: Check = {
   id: 'claims',
   describe: 'every PersistentVolumeClaim is Bound',
   how: 'Kubernetes: phase of every PersistentVolumeClaim',
-  run: async ({ session }) => {
-    const claims = (await session.kubernetes.list<VolumeClaim>('/api/v1/persistentvolumeclaims')) ?? [];
+  run: async ({ view }) => {
+    const claims = await view.claims();
     if (claims.length === 0) return skipped('no PersistentVolumeClaim');
     const problems = claims
       .filter(({ status }) => status?.phase !== 'Bound')

@@ -12,6 +12,7 @@ import { byWorkload } from './replicas.js';
 import { claimableOn, readSlices, type ResourceSlice } from './resourceSlices.js';
 import { devicesOf, driversOf, isUsed, type ServedByNode } from './served.js';
 import { referenceTo } from '../cluster/timeoutReasons.js';
+import type { ClusterView } from '../cluster/view.js';
 
 /** What shows whether the things that a node served are back. */
 export interface ServingObjects {
@@ -28,13 +29,14 @@ export interface ServingObjects {
 
 export type MissingWorkload = Symptom & { subject: string };
 
-export async function readServing(kubernetes: Kubernetes, records: readonly ServedByNode[]): Promise<ServingObjects> {
+export async function readServing(view: ClusterView, records: readonly ServedByNode[]): Promise<ServingObjects> {
+  const { kubernetes } = view.session;
   const workloads = records.flatMap((served) => Object.keys(served.workloads));
-  const [nodes = [], pods = [], csiNodes = [], volumes = [], controllers] = await Promise.all([
-    kubernetes.list<Node>('/api/v1/nodes'),
-    kubernetes.list<Pod>('/api/v1/pods'),
+  const [nodes, pods, csiNodes = [], volumes, controllers] = await Promise.all([
+    view.nodes(),
+    view.pods(),
     kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
-    kubernetes.list<Volume>('/api/v1/persistentvolumes'),
+    view.volumes(),
     readControllers(kubernetes, workloads),
   ]);
   const owners = Object.fromEntries(records.flatMap((served) => Object.entries(served.owners ?? {})));

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { podsBeforeCheck, podsCheck } from '../../../operations/src/checks/pods';
 import type { Pod } from '../../../operations/src/clients/kubernetesObjects';
-import type { CheckContext } from '../../../operations/src/cluster/check';
 import { isWorking } from '../../../operations/src/workloads/served';
+import { roundWith } from './context';
 
 const NOW = 86_400_000;
 const ago = (seconds: number) => new Date(NOW - seconds * 1000).toISOString();
@@ -36,8 +36,7 @@ describe('health, the preflight and the record of what a node served', () => {
   ];
   for (const [what, pod, outcome] of cases)
     it(`all let a pod ${outcome} that ${what}`, async () => {
-      const context = { session: { kubernetes: { list: async () => [pod] } }, clock: { now: () => NOW } };
-      const results = [podsCheck, podsBeforeCheck].map((check) => check.run(context as unknown as CheckContext));
+      const results = [podsCheck, podsBeforeCheck].map((check) => check.run(roundWith([pod], NOW)));
       assert.deepEqual(
         [...(await Promise.all(results)).map((result) => result.outcome), isWorking(pod, NOW)],
         [outcome, outcome, outcome === 'pass'],

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { networkCheck } from '../../../operations/src/checks/network';
-import type { Check, CheckContext, CheckResult } from '../../../operations/src/cluster/check';
+import { type Check, type CheckContext, type CheckResult, newRound } from '../../../operations/src/cluster/check';
 import { probeJob } from '../../../operations/src/checks/probe/manifest';
 import { NetworkProbe } from '../../../operations/src/checks/probe/networkProbe';
 import { awaitHealthy } from '../../../operations/src/checks/runner';
@@ -45,7 +45,8 @@ describe('network check: a Job on one node', () => {
     ...contextOf(world),
     probe: new NetworkProbe({ node: node ?? undefined, write: (act) => act(), signal: stop.signal }),
   });
-  const look = async (ctx = context()): Promise<string> => resultText(await world.clock.run(networkCheck.run(ctx)));
+  const look = async (ctx = context()): Promise<string> =>
+    resultText(await world.clock.run(networkCheck.run(newRound(ctx))));
   /** Paths of remaining Jobs and their pods. */
   const left = (): string[] =>
     [...world.kubernetes.objects.keys()].filter((path) => /\/jobs\/|\/pods\/prox-ops/.test(path));
@@ -213,7 +214,7 @@ describe('network check: a Job on one node', () => {
     it('if the run is stopped, and removes the Job', async () => {
       jobs.outcome = () => ({ phase: 'Running', containerStatuses: [] });
       world.clock.after(2_000, () => stop.abort());
-      await assert.rejects(world.clock.run(networkCheck.run(context())), /abort/i);
+      await assert.rejects(world.clock.run(networkCheck.run(newRound(context()))), /abort/i);
       assert.equal(jobs.made.length, 1);
     });
   });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { podsCheck } from '../../../operations/src/checks/pods';
-import type { CheckContext } from '../../../operations/src/cluster/check';
+import { roundWith } from './context';
 
 describe('the health of a pod that the scheduler has refused', () => {
   const pod = {
@@ -8,8 +8,7 @@ describe('the health of a pod that the scheduler has refused', () => {
     status: { phase: 'Pending', conditions: [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }] },
   };
   const checkAfter = (seconds: number) => {
-    const context = { session: { kubernetes: { list: async () => [pod] } }, clock: { now: () => seconds * 1000 } };
-    return podsCheck.run(context as unknown as CheckContext);
+    return podsCheck.run(roundWith([pod], seconds * 1000));
   };
 
   it('names it at once, and fails if it stays Pending', async () => {

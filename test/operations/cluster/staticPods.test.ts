@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import type { CheckContext } from '../../../operations/src/cluster/check';
 import { podsCheck } from '../../../operations/src/checks/pods';
+import { roundWith } from '../checks/context';
 
 function staticPod(name: string, version: string, { ready = true, started = true } = {}) {
   const annotations = { 'kubernetes.io/config.mirror': 'x' };
@@ -27,7 +27,6 @@ describe('a new scheduler that is not Ready', () => {
 
   for (const [outcome, when, pods] of cases)
     it(`lets the health check ${outcome} ${when}`, async () => {
-      const context = { session: { kubernetes: { list: async () => pods } }, clock: { now: () => 0 } };
-      assert.equal((await podsCheck.run(context as unknown as CheckContext)).outcome, outcome);
+      assert.equal((await podsCheck.run(roundWith(pods, 0))).outcome, outcome);
     });
 });

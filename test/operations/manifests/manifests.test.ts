@@ -4,6 +4,7 @@ import { compareManifests } from '../../../operations/src/manifests/compare';
 import { updateComponent } from '../../../operations/src/manifests/update';
 import { manifestsCheck } from '../../../operations/src/verify/manifests';
 import { addressOf, World } from '../support/world';
+import { newRound } from '../../../operations/src/cluster/check';
 
 const PATH = '/apis/apps/v1/namespaces/kube-system/deployments/coredns';
 const SETTINGS = { kind: 'ConfigMap', metadata: { name: 'coredns' }, data: { Corefile: 'of Talos' } };
@@ -51,7 +52,7 @@ describe("Talos' manifests", () => {
   it('fail the verification while an image is outdated', async () => {
     const { kubernetes, talos, proxmox, clock } = world;
     const session = { kubernetes, talos, proxmox, apiServers: talos.apiServers };
-    const verify = () => manifestsCheck.run({ ...world.inputs('w1'), session, clock });
+    const verify = () => manifestsCheck.run(newRound({ ...world.inputs('w1'), session, clock }));
     assert.match(JSON.stringify(await verify()), /"fail".*coredns has dns:1, not dns:2\. Next: npx prox-ops roll/);
     await update(2);
     assert.equal((await verify()).outcome, 'pass');

@@ -11,6 +11,7 @@ import type { Finding } from '../../../operations/src/runtime/findings/finding';
 import { takeClusterSnapshot } from '../../../operations/src/preflight/snapshot';
 import { expectStepError } from '../support/expectStepError';
 import { change, cluster, CONTROL_PLANES } from '../support/preflight';
+import { newRound } from '../../../operations/src/cluster/check';
 
 export const HOST = 'kubernetes.io/hostname';
 
@@ -35,12 +36,12 @@ export class LivedIn {
   async context() {
     const { world } = this;
     const { access, settings } = world.inputs('w1');
-    return {
+    return newRound({
       session: await world.run('plan').deps.connect!(access, world.clock),
       access,
       settings,
       clock: world.clock,
-    };
+    });
   }
 
   async findings(nodes = ['w1'], how: Partial<NodeChange> = {}): Promise<Finding[]> {

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { createAuthority, issue, type Authority } from '../../../lab/world/certificates';
 import { realClock } from '../../../operations/src/runtime/time/clock';
-import { type CheckContext } from '../../../operations/src/cluster/check';
+import { type CheckContext, newRound } from '../../../operations/src/cluster/check';
 import type { ExpectedCluster } from '../../../operations/src/verify/expected';
 import { contextOf, resultText } from '../checks/context';
 import { World } from '../support/world';
@@ -39,7 +39,7 @@ describe('verification over the network', () => {
     // These checks need neither machines nor VMs.
     const none = {} as Parameters<typeof verifyChecks>[1];
     const check = verifyChecks(expected, none).find((candidate) => candidate.id === id) ?? assert.fail(id);
-    return resultText(await check.run(context));
+    return resultText(await check.run(newRound(context)));
   };
 
   async function listening(server: Server | ReturnType<typeof createTlsServer>): Promise<number> {

@@ -1,9 +1,9 @@
 import { fluxCheck } from '../../checks/flux.js';
 import { podsBeforeCheck } from '../../checks/pods.js';
 import type { Kubernetes } from '../../clients/kubernetes.js';
-import type { Node, Pod } from '../../clients/kubernetesObjects.js';
+import type { Node } from '../../clients/kubernetesObjects.js';
 import { type Baseline, baselineOf } from '../../cluster/baseline.js';
-import type { CheckContext } from '../../cluster/check.js';
+import { type CheckContext, newRound } from '../../cluster/check.js';
 import { orUndefined } from '../../runtime/errors.js';
 import { workloadOf } from '../../workloads/objects.js';
 import { ownersOf } from '../../workloads/operators.js';
@@ -24,10 +24,11 @@ export interface ShutdownRecord {
 /** Records what works before a shutdown. @param signal the shutdown has begun, so the pods may be stopping. */
 export async function writeShutdownRecord(ctx: CheckContext, signal: AbortSignal): Promise<void> {
   const { kubernetes } = ctx.session;
-  const [nodes = [], pods = [], results] = await Promise.all([
-    kubernetes.list<Node>('/api/v1/nodes'),
-    kubernetes.list<Pod>('/api/v1/pods'),
-    Promise.all([podsBeforeCheck, fluxCheck].map(async (check) => ({ check, result: await check.run(ctx) }))),
+  const round = newRound(ctx);
+  const [nodes, pods, results] = await Promise.all([
+    round.view.nodes(),
+    round.view.pods(),
+    Promise.all([podsBeforeCheck, fluxCheck].map(async (check) => ({ check, result: await check.run(round) }))),
   ]);
   const node = nodes.find(recordOn) ?? nodes[0];
   if (!node || signal.aborted) return;

@@ -8,13 +8,13 @@ import { confirmedChecks } from '../../checks/confirmed.js';
 import { CHECKS, healthText, passedText, summariseChecks } from '../../checks/runner.js';
 import { awaitLastingHealth } from '../../checks/watch.js';
 import { afterChange } from '../../checks/workloads.js';
-import type { Pod } from '../../clients/kubernetesObjects.js';
 import type { NamePath } from '../../lease/leaseRecord.js';
 import { fenced } from '../../lease/rolloutLease.js';
 import { readNode } from '../../node/cordon.js';
 import { readServed } from '../../node/servedRecords.js';
 import type { Watch } from '../../runtime/contract/contract.js';
 import type { Step } from '../../step/step.js';
+import { ClusterView } from '../../cluster/view.js';
 
 /**
  * The health gate of a node that is not drained. Nothing that is wrong beforehand blocks such a change, because the change
@@ -31,14 +31,14 @@ export class ClusterChecks {
 
   /** Call before the change, with the lease. @param pullsImage whether the network probe must get its image from the registry. */
   static async record(step: Step, pullsImage: boolean): Promise<ClusterChecks> {
-    const { session, settings, deps } = step;
+    const { settings, deps } = step;
     const context = contextOf(step, pullsImage);
     const before = CHECKS.map((check) => (check === podsCheck ? podsBeforeCheck : check));
-    const [health, own, node, pods = []] = await Promise.all([
+    const [health, own, node, pods] = await Promise.all([
       confirmedChecks(context, before),
       confirmedChecks(context, ownChecks(settings, { env: deps.env, node: step.node.name })),
       readNode(step),
-      session.kubernetes.list<Pod>('/api/v1/pods'),
+      ClusterView.of(step).pods(),
     ]);
     // A check that ends with an error could not show a new problem. One without an answer has shown nothing, so it must pass.
     const usable = CHECKS.flatMap((check, index) => {

@@ -4,6 +4,7 @@ import { KubernetesError } from '../../../../operations/src/clients/kubernetes';
 import { departureOf } from '../../../../operations/src/storage/departure';
 import { readStorage } from '../../../../operations/src/storage/guard';
 import { StorageWorld } from '../world';
+import { newRound } from '../../../../operations/src/cluster/check';
 
 const API = '/apis/longhorn.io/v1beta2/namespaces/longhorn-system';
 const [ALL, LAST] = ['block-for-eviction', 'block-for-eviction-if-contains-last-replica'];
@@ -238,7 +239,7 @@ describe('the drain of a node with Longhorn', () => {
 
   describe('is followed by a health check that', () => {
     const outcome = async () =>
-      (await longhornCheck.run({ session: { kubernetes: world.kubernetes } } as never)).outcome;
+      (await longhornCheck.run(newRound({ session: { kubernetes: world.kubernetes }, access: {} } as never))).outcome;
 
     it('waits for a volume that is being attached', async () => {
       volume(['w1', 'w2'], {}, { state: 'attaching', robustness: 'unknown' });

@@ -1,0 +1,110 @@
+import type { ApiServers } from '../clients/apiServers.js';
+import type { Kubernetes } from '../clients/kubernetes.js';
+import type { KubeObject, Node, Pod, Volume, VolumeClaim } from '../clients/kubernetesObjects.js';
+import type { ApiPath } from '../clients/permissions.js';
+import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
+import type { Session } from '../clients/session.js';
+import type { UnreadFact } from '../runtime/read.js';
+import { type EtcdView, readEtcd } from './etcdView.js';
+
+/**
+ * The running cluster, as one pass sees it: a plan, a diagnosis, or one round of checks. Each fact is read when it is first asked
+ * for, and then stays, so all rules of the pass judge the same cluster. Do not change what it returns.
+ *
+ * A question about an unknown fact rejects with the reason, for each caller. `tryRead` turns that into data.
+ *
+ * A view never sees a change. So each round of a wait gets a new one, and so does the last check before a deletion or a stop.
+ */
+export class ClusterView {
+  private readonly facts: { question: unknown[]; answer: Promise<unknown> }[] = [];
+
+  /**
+   * @param session its clients are not part of the view: they send each request.
+   * @param controlPlanes their addresses.
+   */
+  constructor(
+    readonly session: Session,
+    readonly controlPlanes: string[],
+  ) {}
+
+  /** A new view of the cluster of a step. */
+  static of({ session, inputs }: { session: Session; inputs: { access: { controlPlanes: string[] } } }): ClusterView {
+    return new ClusterView(session, inputs.access.controlPlanes);
+  }
+
+  nodes(): Promise<Node[]> {
+    return this.once(listAll<Node>, this.session.kubernetes, '/api/v1/nodes');
+  }
+
+  /** Undefined if Kubernetes does not list it. */
+  async node(name: string): Promise<Node | undefined> {
+    return (await this.nodes()).find(({ metadata }) => metadata.name === name);
+  }
+
+  pods(): Promise<Pod[]> {
+    return this.once(listAll<Pod>, this.session.kubernetes, '/api/v1/pods');
+  }
+
+  claims(): Promise<VolumeClaim[]> {
+    return this.once(listAll<VolumeClaim>, this.session.kubernetes, '/api/v1/persistentvolumeclaims');
+  }
+
+  volumes(): Promise<Volume[]> {
+    return this.once(listAll<Volume>, this.session.kubernetes, '/api/v1/persistentvolumes');
+  }
+
+  /** Those four together. */
+  async objects(): Promise<{ nodes: Node[]; pods: Pod[]; claims: VolumeClaim[]; volumes: Volume[] }> {
+    const [nodes, pods, claims, volumes] = await Promise.all([
+      this.nodes(),
+      this.pods(),
+      this.claims(),
+      this.volumes(),
+    ]);
+    return { nodes, pods, claims, volumes };
+  }
+
+  /** Undefined if an API server is ready. It answers within seconds, while a list would be retried for 40. */
+  apiTrouble(): Promise<UnreadFact | undefined> {
+    return this.once(readApiTrouble, this.session.apiServers, this.controlPlanes);
+  }
+
+  etcd(): Promise<EtcdView> {
+    return this.once(readEtcd, this.session.talos, this.controlPlanes);
+  }
+
+  /** The hosts, storages and guests of Proxmox. */
+  site(): Promise<ProxmoxSite> {
+    return this.once(readSite, this.session.proxmox);
+  }
+
+  /** Any other fact, such as the lease or LINSTOR's replicas. `read` is called once for the same arguments. */
+  once<Args extends unknown[], T>(read: (...args: Args) => Promise<T>, ...args: Args): Promise<T> {
+    const question = [read, ...args];
+    const known = this.facts.find(
+      (fact) => fact.question.length === question.length && fact.question.every((part, at) => part === question[at]),
+    );
+    if (known) return known.answer as Promise<T>;
+    const answer = read(...args);
+    this.facts.push({ question, answer });
+    return answer;
+  }
+}
+
+async function listAll<T extends KubeObject>(kubernetes: Kubernetes, path: ApiPath<'list'>): Promise<T[]> {
+  return (await kubernetes.list<T>(path)) ?? [];
+}
+
+function readSite(proxmox: Session['proxmox']): Promise<ProxmoxSite> {
+  return proxmox.site();
+}
+
+async function readApiTrouble(apiServers: ApiServers, controlPlanes: string[]): Promise<UnreadFact | undefined> {
+  const trouble = await apiServers.notReady();
+  if (trouble === undefined) return undefined;
+  const [isRefused, ...each] = await Promise.all([
+    apiServers.refuses?.(),
+    ...controlPlanes.map((address) => apiServers.notReady(address)),
+  ]);
+  return each.includes(undefined) ? undefined : { trouble, ...(isRefused === true && { status: 401 }) };
+}

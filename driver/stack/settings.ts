@@ -9,7 +9,6 @@ import { FROM_STACK_FILE } from '../../config/automation/rolloutWorkflow';
 import { SETTABLE, type SettingOverrides } from '../../config/run/overrides';
 import { rollout } from '../../config/shapes/rollout';
 import { CommandError } from '../run/exit';
-import type { ConfirmedDeletions } from '@prox-ops/operations/runtime/contract/consent';
 
 /** A stack's name, its directory, and the environment of its engines. */
 export interface StackPlace {
@@ -50,19 +49,6 @@ export function overrideSlots(
   kept: Pick<RunContext, 'nodes' | 'releases'>,
 ): void {
   addToContext(stack, kept);
-}
-
-/** Shows the steps of all further updates which nodes still have no VM. */
-export function noteGoneNodes(stack: Pick<StackPlace, 'workspace'>, goneNodes: string[]): void {
-  if (goneNodes.length > 0 || runContext(stack.workspace.envVars).goneNodes) addToContext(stack, { goneNodes });
-}
-
-/**
- * Lets the guards of all further updates delete the VMs whose deletion the user has confirmed. It replaces what an
- * earlier plan has noted.
- */
-export function noteConfirmedDeletions(stack: Pick<StackPlace, 'workspace'>, givenUp: ConfirmedDeletions): void {
-  addToContext(stack, { givenUp });
 }
 
 function addToContext({ workspace }: Pick<StackPlace, 'workspace'>, more: RunContext): void {

@@ -28,9 +28,8 @@ import { hasProxmox } from '../../../config/nodes/metal';
 import { refuseRunningMachines } from '../../features/destroy/metal';
 import { confirmedDeletionsInTeardown } from '../../features/destroy/consent';
 import { dataVmLines } from '../../features/destroy/dataVms';
-import { noteConfirmedDeletions } from '../../stack/settings';
 import { removeOwnershipTags } from '../../engine/repairs/ownershipTags';
-import { noteConfirmedLosses } from '../../engine/state/usersResources';
+import type { Consents } from '../../engine/pulumi/engine';
 import { planPorts } from '../../plan/ports';
 
 export interface DestroyCommandOptions extends RunOptions {
@@ -98,13 +97,12 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
   const etcd = await safeguardEtcd(stack, config, { machines, folder, earlier, acceptsLoss });
   if (options.yes !== true) show(etcd.lines.join('\n'));
   if (!(await confirmed(`Destroy the cluster ${name}?`, name, options.yes))) return ExitCode.interrupted;
-  noteConfirmedDeletions(stack, confirmedDeletions);
-  noteConfirmedLosses(
-    stack,
-    teardown.ofUser.deleted.map(({ urn }) => ({ urn, action: 'delete' })),
-  );
+  const consents: Consents = {
+    confirmedDeletions,
+    confirmedLosses: teardown.ofUser.deleted.map(({ urn }) => ({ urn, action: 'delete' })),
+  };
   return inSession({ project, stack, command: 'destroy', options }, (session) =>
-    destroyCluster({ project, stack, config, session, held, deletesSecrets, etcd, record, options }),
+    destroyCluster({ project, stack, config, session, held, deletesSecrets, etcd, record, options, consents }),
   );
 }
 
@@ -115,6 +113,7 @@ interface Run extends OpenedStack {
   etcd: EtcdSafeguard;
   record: RecordFile;
   options: DestroyCommandOptions;
+  consents: Consents;
 }
 
 async function destroyCluster(run: Run): Promise<{ done: string }> {
@@ -136,7 +135,7 @@ async function destroyCluster(run: Run): Promise<{ done: string }> {
   log.notice('etcd', etcd.lines.join('\n'));
   record.reset(held && fingerprint(held.bundle), etcd.snapshot);
   log.emit({ type: 'run.started', runId, command: 'destroy', stack: stack.name, holder, nodes: runNodes(config) });
-  const { scope, unreachableHosts, dataVms } = await tearDown(stack, config, session);
+  const { scope, unreachableHosts, dataVms } = await tearDown(stack, config, session, run.consents);
   const left = scope.kept.filter(({ why }) => why !== 'the Talos secrets');
   for (const { urn, why } of left) log.notice(splitUrn(urn).name, `It was not deleted: ${ended(why)}`);
   if (left.length > 0) return failWithLeftovers(left.length, unreachableHosts);

@@ -23,12 +23,11 @@ import { openWithConfig, type RunOptions } from './options';
 import { copyFrom, requireSecrets } from './secrets';
 import { planPorts } from '../../plan/ports';
 import { doubtText } from '../../engine/vms/interruptedCreations';
-import { askAboutNodes, confirmedDeletionsIn } from '../../plan/deletions';
-import { noteConfirmedDeletions } from '../../stack/settings';
+import { askAboutNodes } from '../../plan/deletions';
 import { ChangeSet } from '../../engine/pulumi/changes';
 import { preview } from '../../engine/pulumi/engine';
 import { isUsersObject, usersLosses, type UsersLoss } from '../../engine/state/usersResources';
-import { permitUsersLosses } from '../../rollout/common/usersLosses';
+import { consentsTo } from '../../rollout/common/update';
 import { usersLossLines } from '../../show/usersResources';
 import { formerCas } from '../../features/secrets/formerCas';
 
@@ -84,13 +83,12 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
   const losses = await usersLossesOfRebuild(stack);
   const ofUser = usersLossLines(losses).map((line) => `${line}\n`);
   if (!(await confirmed(mayLose + ofUser.join('') + question, name, options.yes))) return ExitCode.interrupted;
-  noteConfirmedDeletions(stack, confirmedDeletionsIn(begun));
   return inSession({ project, stack, command: 'rebuild', options }, async (session) => {
-    permitUsersLosses({ stack, log: session.log }, losses);
+    const consents = consentsTo(session.log, begun, losses);
     await reconcileFirst(stack, session, options.yes);
     await (await PlannedFiles.read(project)).record();
     const policyPacks = packsFor(options, session.log);
-    return rebuild({ stack, config, held, policyPacks, programDigest, record, snapshot }, session);
+    return rebuild({ stack, config, held, policyPacks, programDigest, record, snapshot, consents }, session);
   });
 }
 

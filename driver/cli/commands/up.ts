@@ -12,7 +12,7 @@ import { packsFor, type PolicyOptions } from '../../engine/policyPacks/policyPac
 import { Blocked, CommandError, ExitCode, notConfirmed } from '../../run/exit';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { updateDigest, isStackUpToDate, noteFullUpdate, prepareSkip } from '../../rollout/common/lastUpdate';
-import { withPermissions, type NodeUpdateOptions, type RollOptions } from '../../rollout/common/update';
+import { consentsTo, withPermissions, type NodeUpdateOptions, type RollOptions } from '../../rollout/common/update';
 import { planPorts } from '../../plan/ports';
 import { applyWithoutDrain, NeedsRollout, permissionsOfUp } from '../../rollout/commands/withoutDrain';
 import { openStack, type Project } from '../../engine/project/project';
@@ -44,10 +44,8 @@ import { planBuild, type PlannedBuild } from '../../features/firstBuild/planBuil
 import { canAsk, confirmed as agrees } from '../ask';
 import { addOwnershipTags } from '../../engine/repairs/ownershipTags';
 import { promptAboutLosses } from '../../features/firstBuild/losses';
-import { confirmedDeletionsIn } from '../../plan/deletions';
-import { noteConfirmedDeletions } from '../../stack/settings';
 import { mayLoseData, usersLosses, type UsersLoss } from '../../engine/state/usersResources';
-import { permitUsersLosses } from '../../rollout/common/usersLosses';
+import type { Consents } from '../../engine/pulumi/engine';
 import { usersLossActions, usersLossLines } from '../../show/usersResources';
 import { clusterPorts } from '../../engine/access/ports';
 
@@ -87,8 +85,7 @@ async function runUp(options: UpCommandOptions, project: Project, stack: Stack):
       forRoll = planned.forRoll;
       return { continues: ExitCode.blocked };
     }
-    await confirmPlan(up, planned);
-    const seen = await applyPlan(up, planned);
+    const seen = await applyPlan(up, planned, await confirmPlan(up, planned));
     await recordResult(up, seen);
     await requireEffect(up, planned);
     return { done: await reportResult(up, planned, seen) };
@@ -149,7 +146,7 @@ async function continueWithRoll(options: UpCommandOptions, previewed: RollOption
 }
 
 /** Applies the policies to the plan, asks about everything that it would lose, and permits only that. */
-async function confirmPlan({ options, session, run, config, found }: UpRun, planned: PlannedBuild): Promise<void> {
+async function confirmPlan({ options, session, run, config, found }: UpRun, planned: PlannedBuild): Promise<Consents> {
   const { plan, first } = planned;
   requireCluster(plan);
   if (first && first.etcd !== 'runs' && options.empty !== true)
@@ -159,15 +156,18 @@ async function confirmPlan({ options, session, run, config, found }: UpRun, plan
   await confirmLosses(session, await promptAboutLosses(run.stack, config, planned), options.yes);
   const losses = usersLosses(plan.changes);
   await confirmUsersLosses(session, losses, options.yes);
-  permitUsersLosses(run, losses);
-  noteConfirmedDeletions(run.stack, confirmedDeletionsIn(plan.deletions ?? []));
+  return consentsTo(run.log, plan.deletions, losses);
 }
 
 /** First the new settings of the nodes, and then the whole stack, unless nothing is left for that update. */
-async function applyPlan({ run, config, files }: UpRun, planned: PlannedBuild): Promise<SeenInUpdate> {
+async function applyPlan(
+  { run, config, files }: UpRun,
+  planned: PlannedBuild,
+  consents: Consents,
+): Promise<SeenInUpdate> {
   const { plan, changes } = planned;
   await files.record();
-  const confirmed = withPermissions(run, permissionsOfUp(plan));
+  const confirmed = withPermissions({ ...run, ...consents }, permissionsOfUp(plan));
   const skipUpdate = await prepareSkip(run, plan.changes);
   const recorded = await applyWithoutDrain(confirmed, config, { plan, changes });
   const isDone = (await skipUpdate(recorded)) || (await isStackUpToDate(run, plan.changes));

@@ -20,7 +20,6 @@ import { portsOr } from '../../stack/ports';
 import { clusterPorts } from './ports';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { stackConfig } from '../../stack/stackFile';
-import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 
 /** The Proxmox API token: from the stack's secrets, or from the variable that the provider reads. A cluster without VMs needs none. */
@@ -53,10 +52,8 @@ export async function talosAccess(stack: ReadableStack): Promise<string> {
 export function settingsOfSteps(stack: ReadableStack, config: StackConfig): Settings {
   const snapshotDirectory = snapshotFolder(stack.workspace.workDir, config.rollout.snapshotDirectory);
   const hasCommand = config.rollout.checks.some(({ command }) => command !== undefined);
-  const { goneNodes = [] } = runContext(stack.workspace.envVars);
   return {
     ...stepSettings(config),
-    ...(goneNodes.length > 0 && { goneNodes }),
     snapshotDirectory,
     bootNeeds: bootNeeds(config),
     ...(hasCommand && { checkDirectory: resolve(stack.workspace.workDir) }),

@@ -24,6 +24,7 @@ import { linstorAccess } from '../../../config/addOns/linstorAccess';
 import { backendPorts, clusterPorts } from '../access/ports';
 import { migrationsIn, readState } from '../state/state';
 import type { NodePermission } from '@prox-ops/operations/runtime/contract/permission';
+import type { ConfirmedDeletions } from '@prox-ops/operations/runtime/contract/consent';
 import { keptFile } from '../../../config/reading/keptFiles';
 import { clonesIn } from '../vms/platforms';
 import { undecidedIn } from '../vms/manualChanges';
@@ -35,13 +36,22 @@ import {
   refuseUnconfirmedDestroy,
   refuseUnconfirmedUpdate,
   type UpdateListeners,
+  type UsersLoss,
 } from '../state/usersResources';
 import { foreignOptionsIn, refuseForeignOptions } from './stackOptions';
 
 /** What a run may do to each node, by its name. It may do nothing to the others. */
 export type Permissions = Record<string, NodePermission>;
 
-export interface UpdateOptions extends UpdateListeners {
+/** What the user has agreed to lose. Each update and destroy gets it as an argument, and refuses any other loss. */
+export interface Consents {
+  /** The VMs that may be deleted, and what each may hold. */
+  confirmedDeletions?: ConfirmedDeletions | undefined;
+  /** The resources of the user's own program that may be deleted or replaced. */
+  confirmedLosses?: readonly UsersLoss[] | undefined;
+}
+
+export interface UpdateOptions extends UpdateListeners, Consents {
   /** Called before each attempt. Between two attempts, another run may hold the stack's lock for long. */
   beforeUpdate?: () => Promise<void>;
   /** URNs. Default: all resources. */
@@ -93,12 +103,12 @@ export async function update(
   onReconciled: (what: string) => void,
 ): Promise<void> {
   const nodes = Object.fromEntries(Object.entries(permissions).map(([name, permission]) => [name, { permission }]));
-  const givenUp = { ...guardedBySteps(await readState(stack)), ...runContext(stack.workspace.envVars).givenUp };
+  const givenUp = { ...guardedBySteps(await readState(stack)), ...options.confirmedDeletions };
   const own = { steps: await currentSettings(stack), isHeldToPlan: true, nodes, givenUp };
   const withSettings = { ...options, run: mergedContext(own, options.run ?? {}), onEvent: dividedListener(options) };
   const asPreview = { ...withSettings, run: { ...withSettings.run, planOnly: true }, policyPacks: [] };
   await withLock(stack, onReconciled, async () => {
-    await refuseUnconfirmedUpdate(stack, options.targets, (onEvent) => preview(stack, { ...asPreview, onEvent }));
+    await refuseUnconfirmedUpdate(stack, options, (onEvent) => preview(stack, { ...asPreview, onEvent }));
     await options.beforeUpdate?.();
     await run(stack, withSettings, (given) => withoutExtraReads(stack).up(given));
   });
@@ -124,9 +134,10 @@ export async function destroy(
 ): Promise<void> {
   const act: Act = (given) => withoutExtraReads(stack).destroy(given);
   const variables = cluster === undefined ? {} : { [TEARDOWN]: cluster };
+  const context = { ...options.run, ...(options.confirmedDeletions && { givenUp: options.confirmedDeletions }) };
   await withLock(stack, onReconciled, async () => {
-    await refuseUnconfirmedDestroy(stack, options.targets);
-    await run(stack, { ...options, onEvent: dividedListener(options) }, act, variables);
+    await refuseUnconfirmedDestroy(stack, options);
+    await run(stack, { ...options, run: context, onEvent: dividedListener(options) }, act, variables);
   });
 }
 

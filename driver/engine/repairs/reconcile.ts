@@ -22,6 +22,7 @@ import { followMovedDisks } from './movedDisks';
 import { followMovedVms, followOldTemplates } from './movedVms';
 import { type ProxmoxVms, readVms, refuseOtherProxmox } from './otherProxmox';
 import { forgetPromisedVolumes } from './ownedDisks';
+import type { ConfirmedDeletions } from '@prox-ops/operations/runtime/contract/consent';
 import { armGuards } from './guards';
 import { restoreRefreshedVms } from './refreshedVms';
 import { followEndpoint } from './endpoint';
@@ -32,8 +33,8 @@ interface ReconcileOptions {
   signal?: AbortSignal;
   /** If the creation of VMs was interrupted, only return them: the user has not confirmed their removal yet. */
   keepInterruptedVms?: boolean;
-  /** The whole cluster is about to be destroyed. */
-  destroys?: boolean;
+  /** Set if the whole cluster is about to be destroyed: the deletions that the user has confirmed for that. */
+  teardown?: ConfirmedDeletions;
 }
 
 type Report = (what: string) => void;
@@ -120,7 +121,7 @@ async function correct(corrections: Correction[], context: Context): Promise<num
  * @throws CommandError when a VM may not be ours.
  */
 export async function reconcile(options: ReconcileOptions): Promise<InterruptedCreation[]> {
-  const { stack, signal, keepInterruptedVms = false, destroys = false } = options;
+  const { stack, signal, keepInterruptedVms = false, teardown } = options;
   const report: Report = options.log.reconciled;
   let kept: InterruptedCreation[] = [];
   await changeState(stack, { report, signal }, async (exported) => {
@@ -131,7 +132,7 @@ export async function reconcile(options: ReconcileOptions): Promise<InterruptedC
     const state = new StackState(exported);
     if (found) await refuseOtherProxmox(stack, state, found);
     const interruptedVms = await findInterruptedCreations(stack, state, {
-      destroys,
+      teardown,
       ...(found && { rows: found.vms }),
     });
     refuseInUse(interruptedVms);

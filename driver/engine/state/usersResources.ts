@@ -54,11 +54,10 @@ export function usersKindOf(type: string): string {
   return kind === 'VmLegacy' ? 'VM' : type === 'pulumi-nodejs:dynamic:Resource' ? 'dynamic resource' : kind;
 }
 
-const confirmed = new WeakMap<Stack, readonly UsersLoss[]>();
-
-/** Lets the further updates of a run delete or replace these. It replaces what an earlier plan has noted. */
-export function noteConfirmedLosses(stack: Stack, losses: readonly UsersLoss[]): void {
-  confirmed.set(stack, losses);
+/** What an update or a destroy can reach, and what it may lose. Without targets, it reaches all resources. */
+interface Reach {
+  targets?: readonly string[] | undefined;
+  confirmedLosses?: readonly UsersLoss[] | undefined;
 }
 
 /** The losses that a confirmation of `allowed` does not cover. */
@@ -71,11 +70,11 @@ export function lossesBeyond(losses: readonly UsersLoss[], allowed: readonly Use
 /**
  * Call it right before an update. The program may read anything, and the plan may be hours old. So an update that can reach
  * a resource of the user is previewed once more.
- * @param targets of the update. Undefined: all resources. @throws Blocked if it would lose one that was not confirmed.
+ * @throws Blocked if it would lose one that was not confirmed.
  */
 export async function refuseUnconfirmedUpdate(
   stack: Stack,
-  targets: readonly string[] | undefined,
+  { targets, confirmedLosses }: Reach,
   preview: (onEvent: (event: EngineEvent) => void) => Promise<void>,
 ): Promise<void> {
   const isReached = ({ urn }: StateEntry): boolean =>
@@ -83,21 +82,21 @@ export async function refuseUnconfirmedUpdate(
   if (!(await readState(stack)).wholeStack().filter(isUsersObject).some(isReached)) return;
   const changes = new ChangeSet();
   await preview((event) => changes.add(event));
-  refuseUnconfirmed(stack, usersLosses(changes.all()));
+  refuseUnconfirmed(usersLosses(changes.all()), confirmedLosses);
 }
 
 /** The same for a destroy, which needs no preview. */
-export async function refuseUnconfirmedDestroy(stack: Stack, targets: readonly string[] | undefined): Promise<void> {
+export async function refuseUnconfirmedDestroy(stack: Stack, { targets, confirmedLosses }: Reach): Promise<void> {
   const objects = (await readState(stack)).wholeStack().filter(isUsersObject);
   const reached = objects.filter(({ urn }) => targets?.includes(urn) ?? true);
   refuseUnconfirmed(
-    stack,
     reached.map(({ urn }) => ({ urn, action: 'delete' })),
+    confirmedLosses,
   );
 }
 
-function refuseUnconfirmed(stack: Stack, losses: UsersLoss[]): void {
-  const more = lossesBeyond(losses, confirmed.get(stack) ?? []).map((one) => `${one.action} ${usersResourceText(one)}`);
+function refuseUnconfirmed(losses: UsersLoss[], confirmed: readonly UsersLoss[] = []): void {
+  const more = lossesBeyond(losses, confirmed).map((one) => `${one.action} ${usersResourceText(one)}`);
   if (more.length === 0) return;
   throw new Blocked(
     `The run stopped before an update that would ${named(more, Infinity)} of your own program, because its plan ` +

@@ -7,11 +7,10 @@ import { checkDeletion, type DeletionVerdict, type Witnesses } from '@prox-ops/o
 import { type DoomedVm, vmText } from '@prox-ops/operations/deletion/doomed';
 import { isPlaceholder, looksLikeOurs } from '@prox-ops/operations/deletion/identity';
 import { deleteVm, deletionRefusal } from '@prox-ops/operations/deletion/refusal';
-import { type Consent, NO_CONSENT } from '@prox-ops/operations/runtime/contract/consent';
+import { type ConfirmedDeletions, type Consent, NO_CONSENT } from '@prox-ops/operations/runtime/contract/consent';
 import { onError, PreconditionFailed, withRemedy } from '@prox-ops/operations/runtime/errors';
 import { type Finding, findingsAbout, type WayOut } from '@prox-ops/operations/runtime/findings/finding';
 import { LOST_STATE } from '@prox-ops/operations/runtime/findings/runbooks';
-import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { ended, capitalized } from '@prox-ops/operations/runtime/words';
 import { onHost, person, withText } from '@prox-ops/operations/runtime/findings/ways';
@@ -40,8 +39,8 @@ export interface InterruptedCreation {
 type Obstacle = { message: string; next: WayOut };
 
 interface Search {
-  /** The whole cluster will be destroyed, so its plan says which deletions are confirmed. */
-  destroys?: boolean;
+  /** Set if the whole cluster will be destroyed: the deletions that the user has confirmed for that. */
+  teardown?: ConfirmedDeletions | undefined;
   /** All VMs, if the caller has read them. */
   rows?: ProxmoxRow[];
 }
@@ -59,7 +58,8 @@ export async function findInterruptedCreations(
   state: StackState,
   search: Search = {},
 ): Promise<InterruptedCreation[]> {
-  const { destroys = false } = search;
+  const { teardown } = search;
+  const destroys = teardown !== undefined;
   const config = await stackConfig(stack);
   // A run creates the secrets before any VM.
   if (config.proxmox.endpoint === '' || state.resources().length === 0) return [];
@@ -68,10 +68,9 @@ export async function findInterruptedCreations(
   const begun = (await begunVms(proxmox, rows, state, config)).filter(({ entry }) => entry ?? !destroys);
   if (begun.length === 0) return [];
   const { witnesses, hasCluster } = await witnessesFor(stack, state);
-  const { givenUp = {} } = runContext(stack.workspace.envVars);
   const found: InterruptedCreation[] = [];
   for (const { vm, entry } of begun) {
-    const consent = destroys ? (givenUp[vm.vmId] ?? NO_CONSENT) : consentToRemove(hasCluster);
+    const consent = destroys ? (teardown[vm.vmId] ?? NO_CONSENT) : consentToRemove(hasCluster);
     const row = rows.find(({ vmid }) => vmid === vm.vmId);
     const held = row && (await heldByTask(vm, row, witnesses).catch(onError([ProxmoxError], () => undefined)));
     const verdict = held?.verdict ?? (await checkDeletion(vm, witnesses, destroys ? 'owner' : 'all').catch(asBlocked));

@@ -6,7 +6,7 @@ import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { dependenciesOf, plain, type StateEntry } from '../../engine/state/deployment';
-import { destroy } from '../../engine/pulumi/engine';
+import { type Consents, destroy } from '../../engine/pulumi/engine';
 import { changeDependencies, recordDeleted } from '../../engine/repairs/repairs';
 import { SECRETS_TYPE } from '../../engine/state/stateEntries';
 import { ClusterProgress } from '../../rollout/node/clusterProgress';
@@ -79,7 +79,7 @@ export async function planTeardown(stack: Stack, config: StackConfig): Promise<T
 export async function shownMachines(stack: Stack, { machines, unreachableHosts }: TeardownPlan): Promise<VmOfState[]> {
   const state = await readState(stack);
   const [interruptedVms, rotated] = await Promise.all([
-    unreachableHosts.length === 0 ? findInterruptedCreations(stack, state, { destroys: true }) : [],
+    unreachableHosts.length === 0 ? findInterruptedCreations(stack, state, { teardown: {} }) : [],
     otherCaFindings(stack, state),
   ]);
   const withOtherCas = (machine: VmOfState): VmOfState =>
@@ -118,10 +118,16 @@ function keepReason(resource: StateEntry, machines: VmOfState[], unreachableHost
  * Deletes the resources that `planTeardown` selects. Safe to repeat.
  * @throws UpdateError when a step fails. Run it again to continue.
  */
-export async function tearDown(stack: Stack, config: StackConfig, session: RunSession): Promise<TeardownPlan> {
+export async function tearDown(
+  stack: Stack,
+  config: StackConfig,
+  session: RunSession,
+  consents: Consents,
+): Promise<TeardownPlan> {
   const { log, signal, runId } = session;
   const before = await planTeardown(stack, config);
-  if (before.unreachableHosts.length === 0) await reconcile({ stack, log, signal, destroys: true });
+  if (before.unreachableHosts.length === 0)
+    await reconcile({ stack, log, signal, teardown: consents.confirmedDeletions ?? {} });
   await recordDeletedVms(stack, before.machines, log.reconciled);
   const plan = await planTeardown(stack, config);
   if (plan.scope.deleted.length === 0) return plan;
@@ -134,7 +140,7 @@ export async function tearDown(stack: Stack, config: StackConfig, session: RunSe
   const onEvent = (event: EngineEvent): void => progress.add(event);
   const what = { targets: plan.scope.deleted, cluster: config.cluster.name, run: { runId } };
   await detachFromDeleted(stack, plan.scope.deleted, log.reconciled);
-  await destroy(stack, { ...what, onEvent, signal, message: 'prox-ops destroy' }, log.reconciled);
+  await destroy(stack, { ...what, ...consents, onEvent, signal, message: 'prox-ops destroy' }, log.reconciled);
   for (const message of await danglingSettings(proxmox, vmIds))
     log.emit({ type: 'notice', subject: 'Proxmox', message });
   // A VM that owned its data disk has got a holder by now.

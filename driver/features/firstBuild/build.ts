@@ -70,7 +70,7 @@ async function clearForBootstrap(
   { cluster }: StackConfig,
   { plan }: PlannedBuild,
 ): Promise<void> {
-  const { stack, log, signal } = run;
+  const { stack, log, signal, confirmedDeletions, confirmedLosses } = run;
   if ((await readState(stack)).isBootstrapped()) {
     await forgetBootstrap(stack, { report: log.reconciled });
     log.reconciled('etcd will be bootstrapped again, because no control plane that stays has its data');
@@ -85,7 +85,11 @@ async function clearForBootstrap(
     mayLackOthers: false,
   });
   if (loosened.size > 0) await loosenDependencies(stack, loosened, { report: log.reconciled });
-  await destroy(stack, { targets, cluster: cluster.name, run: contextOf(run), signal }, log.reconciled);
+  await destroy(
+    stack,
+    { targets, cluster: cluster.name, run: contextOf(run), signal, confirmedDeletions, confirmedLosses },
+    log.reconciled,
+  );
   log.noteChange();
 }
 

@@ -11,7 +11,7 @@ import type { StackConfig } from '../../../config/schema';
 import { clusterAccess } from '../../engine/access/access';
 import { ClusterProgress } from '../../rollout/node/clusterProgress';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
-import { preview, update } from '../../engine/pulumi/engine';
+import { type Consents, preview, update } from '../../engine/pulumi/engine';
 import { contextOf } from '../../rollout/common/update';
 import type { RunNode } from '../../run/runLog';
 import { forgetOutputs } from '../../engine/access/stackSecrets';
@@ -40,6 +40,7 @@ export interface RebuildOptions {
   /** Of the program when the user was asked. */
   programDigest?: string;
   record: RecordFile;
+  consents: Consents;
   /** Snapshot to restore etcd from. Without one, etcd starts empty. */
   snapshot?: ChosenSnapshot | undefined;
 }
@@ -159,7 +160,7 @@ async function keptDataDisks(stack: Stack, config: StackConfig, nodes: string[])
 }
 
 async function build(options: RebuildOptions, nodes: RunNode[], kept: string[], session: RunSession): Promise<void> {
-  const { stack, config, policyPacks, snapshot } = options;
+  const { stack, config, policyPacks, snapshot, consents } = options;
   const { log, signal } = session;
   const progress = new ClusterProgress(log, nodes, 'health', kept);
   const onEvent = (event: EngineEvent): void => progress.add(event);
@@ -171,11 +172,22 @@ async function build(options: RebuildOptions, nodes: RunNode[], kept: string[], 
   };
   refuseOtherProgram(options, 'its first update', 'rebuild');
   if (snapshot && nodes.length > 0)
-    await recoverCluster({ stack, config, policyPacks, snapshot: snapshot.file, permissions, onEvent }, session);
+    await recoverCluster(
+      { stack, config, policyPacks, snapshot: snapshot.file, permissions, consents, onEvent },
+      session,
+    );
   else await adoptBootstrap(options, log.reconciled);
   if (!snapshot) await previewCharts(options, session);
   refuseOtherProgram(options, 'its last update', 'rebuild');
-  const what = { run: contextOf(session), permissions, onEvent, signal, message: 'prox-ops rebuild', policyPacks };
+  const what = {
+    ...consents,
+    run: contextOf(session),
+    permissions,
+    onEvent,
+    signal,
+    message: 'prox-ops rebuild',
+    policyPacks,
+  };
   await stage(log, 'cluster', () => update(stack, what, log.reconciled));
   await recordInstalledAddOns(stack, log.reconciled);
 }

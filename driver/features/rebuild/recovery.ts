@@ -10,7 +10,7 @@ import { ended } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { planCluster, targetOf } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { type Permissions, preview, update } from '../../engine/pulumi/engine';
+import { type Consents, type Permissions, preview, update } from '../../engine/pulumi/engine';
 import { NODE_READY_TYPE, readState } from '../../engine/state/state';
 import { recordBootstrap } from '../../engine/repairs/repairs';
 import { contextOf } from '../../rollout/common/update';
@@ -27,6 +27,7 @@ export interface RecoveryOptions {
   /** Path of the snapshot. */
   snapshot: string;
   permissions: Permissions;
+  consents: Consents;
   onEvent: (event: EngineEvent) => void;
 }
 
@@ -52,7 +53,7 @@ export async function recoverCluster(options: RecoveryOptions, session: RunSessi
  * Builds everything below Kubernetes. Policies check the whole cluster first: a partial one would violate some of them.
  */
 async function buildMachines(options: RecoveryOptions, session: RunSession): Promise<void> {
-  const { stack, policyPacks, permissions, onEvent } = options;
+  const { stack, policyPacks, permissions, consents, onEvent } = options;
   const { signal } = session;
   const state = await readState(stack, ExitCode.blocked);
   // This update would delete existing nodes, because it leaves them out.
@@ -66,7 +67,7 @@ async function buildMachines(options: RecoveryOptions, session: RunSession): Pro
   // The user's own resources may need Kubernetes.
   await update(
     stack,
-    { targets: CLUSTER_TARGETS, run, permissions, onEvent, signal, message: 'prox-ops rebuild: machines' },
+    { ...consents, targets: CLUSTER_TARGETS, run, permissions, onEvent, signal, message: 'prox-ops rebuild: machines' },
     session.log.reconciled,
   );
 }

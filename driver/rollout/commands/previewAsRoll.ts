@@ -1,26 +1,40 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { stillRequested } from '../methods/nodesInProgress';
+import { readState } from '../../engine/state/state';
 import { planRoll, type RollPlan } from '../../plan/rollPlan';
 import { compareMachines, readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
+import { tryReadLease } from '../common/lease';
+
+/** @param acceptUsedIds the run first removes the VMs whose creation was interrupted. */
+type Preview = (replace: string[], acceptUsedIds: boolean) => Promise<RollPlan>;
 
 /**
- * The preview that `roll` would act on, and the cluster. After an interrupted run, that needs a second preview: `roll` still
- * replaces the nodes that the run was asked to replace, and first removes the VMs whose creation was interrupted.
+ * The preview that `roll` acts on, and the cluster. They are usually read at the same time. After an interrupted run, the
+ * cluster comes first, because it shows what the preview must contain: a node that is down must not wait for a second one.
+ * @returns also the nodes that get a new VM because of that run.
  */
 export async function previewAsRoll(
   stack: Stack,
   replace: string[] = [],
-): Promise<{ previewed: RollPlan; cluster: RolloutContext }> {
-  const first = planRoll(stack, {}, [], replace);
+  runId?: string,
+  preview: Preview = (forced, acceptUsedIds) => planRoll(stack, { acceptUsedIds }, [], forced),
+): Promise<{ previewed: RollPlan; cluster: RolloutContext; requested: string[] }> {
+  const early = wasInterrupted(stack).then((isSo) => (isSo ? undefined : preview(replace, false)));
   const reading = readRolloutContext(stack).then((read) => compareMachines(stack, read));
-  await Promise.allSettled([first, reading]);
+  await Promise.allSettled([early, reading]);
   const cluster = await reading.catch(async (error: unknown) => {
     // The error of a preview names a mistake in the stack file better.
-    await first;
+    await early;
     throw error;
   });
-  const requested = stillRequested({ stack }, cluster).filter((name) => !replace.includes(name));
+  const requested = stillRequested({ stack, runId }, cluster).filter((name) => !replace.includes(name));
   const acceptUsedIds = cluster.interruptedVms.length > 0;
-  if (requested.length === 0 && !acceptUsedIds) return { previewed: await first, cluster };
-  return { previewed: await planRoll(stack, { acceptUsedIds }, [], [...replace, ...requested]), cluster };
+  const usable = requested.length === 0 && !acceptUsedIds ? await early : undefined;
+  return { previewed: usable ?? (await preview([...replace, ...requested], acceptUsedIds)), cluster, requested };
+}
+
+async function wasInterrupted(stack: Stack): Promise<boolean> {
+  const state = await readState(stack);
+  if (state.halfReplacedNodes().length + state.pendingOperations().length > 0) return true;
+  return state.isBuilt() && ((await tryReadLease(stack))?.inProgress.length ?? 0) > 0;
 }

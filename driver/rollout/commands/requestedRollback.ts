@@ -46,7 +46,7 @@ import { recordInState } from '../methods/recordInState';
 import { permissionsUpTo } from '../../plan/permissions';
 import { doubtText } from '../../engine/vms/interruptedCreations';
 import { askAboutNodes, confirmedDeletionsIn } from '../../plan/deletions';
-import { noteConfirmedDeletions } from '../../stack/settings';
+import type { Consents } from '../../engine/pulumi/engine';
 import { findingsOfPlan } from '../../plan/drift/inTheWay';
 
 /** Gives a node the release that it ran before. Call `reconcile` first. @throws Blocked; then nothing was changed. */
@@ -71,9 +71,9 @@ export async function rollBackOnRequest(
   if (typeof way === 'string') throw new Blocked(`${name} cannot be rolled back, because ${way}.`);
   const { talos: to, kubernetes } = release;
   const { slot } = way;
-  const { method, from, replacement } = await methodFor(options, name, way);
+  const { methodWith, from, replacement } = await methodFor(options, name, way);
   const needsTemplates = Boolean(replacement?.prepare.length);
-  const replaces = method instanceof Replacement;
+  const replaces = replacement !== undefined;
   const rollback = {
     atFault: false,
     manual: true,
@@ -100,12 +100,12 @@ export async function rollBackOnRequest(
   const question = `Roll ${name} back to ${target} ${replaces ? 'on a new VM' : 'in place'}, and keep it on that release?`;
   if (run.signal.aborted || !(await confirm(`${deletions.map(doubtText).join('')} ${question}`.trim())))
     return ExitCode.interrupted;
-  noteConfirmedDeletions(stack, confirmedDeletionsIn(deletions));
   refuseOtherProgram(options, name, `rollback ${name}`);
   const why = 'The command rollback has asked for it.';
   const { log, runId, holder } = run;
   const nodes = [{ name, role: config.nodes[name]?.role ?? '', from, to, actions: [planned] }];
   log.emit({ type: 'run.started', runId, command: 'rollback', stack: stack.name, holder, nodes });
+  const method = methodWith({ confirmedDeletions: confirmedDeletionsIn(deletions) });
   const ending = await rollBack(options, method, { way: { ...way, needsTemplates }, from, to, why });
   const after = await stackConfig(stack);
   // A rollout that has lost the Kubernetes API could not resume Flux.
@@ -147,12 +147,19 @@ function previousRelease(
   );
 }
 
+/** How a node goes back. The method is made once the user has confirmed what it deletes. */
+interface ChosenMethod {
+  methodWith: (consents: Consents) => ChangeMethod;
+  from: string;
+  replacement?: Pick<PreflightPlan, 'nodes' | 'prepare'>;
+}
+
 async function methodFor(
   given: NodeUpdateOptions,
   name: string,
   way: WayBack,
   forced?: string[],
-): Promise<{ method: ChangeMethod; from: string; replacement?: Pick<PreflightPlan, 'nodes' | 'prepare'> }> {
+): Promise<ChosenMethod> {
   const { stack, policyPacks } = given;
   const { talos: to } = way.release;
   const plan = await planRoll(stack, way.run, policyPacks, forced);
@@ -172,14 +179,18 @@ async function methodFor(
     // A machine that is down cannot install anything.
     if (noDisk || (prefersOwnVm && (await runningUnlessDown(stack, name)))) return inPlace(options, node, way);
     const { prepare } = templatesOf(plan);
-    const method = new Replacement(withPermissions(options, permissionsUpTo([name], 'delete')), back);
-    return { method, from: node.from ?? '', replacement: { nodes: [back], prepare } };
+    const permitted = withPermissions(options, permissionsUpTo([name], 'delete'));
+    return {
+      methodWith: (consents) => new Replacement({ ...permitted, ...consents }, back),
+      from: node.from ?? '',
+      replacement: { nodes: [back], prepare },
+    };
   }
   // The state gets a change in place only when the node is healthy.
   const running = await runningUnlessDown(stack, name);
   const runs = running?.inputs.release;
-  const install = (node: RunningNode): { method: ChangeMethod; from: string } => ({
-    method: talosRollback(options, node, node.inputs.release),
+  const install = (node: RunningNode): ChosenMethod => ({
+    methodWith: () => talosRollback(options, node, node.inputs.release),
     from: node.inputs.release.talos,
   });
   if (running && runs?.talos !== to) return install(running);
@@ -239,7 +250,7 @@ async function inPlace(
   options: NodeUpdateOptions,
   node: PlannedNode,
   { slot, config }: WayBack,
-): Promise<{ method: ChangeMethod; from: string }> {
+): Promise<ChosenMethod> {
   const { name, to, kubernetes } = node;
   if (kubernetes)
     throw new Blocked(
@@ -265,5 +276,5 @@ async function inPlace(
   const inRun = { slot, inPlace: { release: previous } };
   const recorded = { what: `Talos ${to}`, again: proxOps(`rollback ${name}`), inRun };
   method.record = () => recordInState(options, planned, { ...node, action: 'roll back' }, recorded);
-  return { method, from: release.talos };
+  return { methodWith: () => method, from: release.talos };
 }

@@ -16,7 +16,7 @@ import { planPorts } from '../../plan/ports';
 import type { PreflightReport } from '../../plan/preflightReport';
 import { preflightRequest } from '../../plan/preflightRequest';
 import { removedNodes } from '../../plan/renamedNodes';
-import { compareMachines, kubernetesIn, readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
+import { kubernetesIn, type RolloutContext } from '../../plan/rolloutContext';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { Blocked, CommandError, ExitCode, notConfirmed, withExtent } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
@@ -29,31 +29,24 @@ import { updateDigest } from '../common/lastUpdate';
 import { leaseIn } from '../common/lease';
 import { copyableNodes, linkableNodes } from '../methods/linkedClones';
 import { readPlan, type FullPlan } from '../../plan/readPlan';
-import {
-  interruptedSettings,
-  namesInProgress,
-  stillRequested,
-  revertInterrupted,
-  unfinishedOfBatch,
-} from '../methods/nodesInProgress';
+import { interruptedSettings, namesInProgress, revertInterrupted, unfinishedOfBatch } from '../methods/nodesInProgress';
 import { outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
 import { withPreview } from '../common/prepare';
 import { Continuation } from './continuation';
 import { unlessIncomplete } from './incomplete';
 import { rollOut } from './rollOut';
 import { plannedComponents } from '../cluster/talosManifests';
-import { contextOf, EMPTY_REPORT, type RollOptions } from '../common/update';
+import { consentsTo, contextOf, EMPTY_REPORT, type RollOptions } from '../common/update';
 import { configureBlocked, configureFirst, urgentConfigurations } from '../cluster/urgentConfigurations';
 import { forSameNodes, proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { combinePermissions, needsOnlyConfirmed, permissionsOf, toRestore } from '../../plan/permissions';
 import { refuseOtherProgram } from '../guards/otherProgram';
 import { vmText } from '@prox-ops/operations/deletion/doomed';
 import { addOwnershipTags } from '../../engine/repairs/ownershipTags';
-import { confirmedDeletionsIn, needsMoreConsent } from '../../plan/deletions';
-import { noteConfirmedDeletions } from '../../stack/settings';
+import { needsMoreConsent } from '../../plan/deletions';
 import { finishLateJoins } from '../common/lateJoins';
 import { lossesBeyond, usersLosses } from '../../engine/state/usersResources';
-import { permitUsersLosses } from '../common/usersLosses';
+import { previewAsRoll } from './previewAsRoll';
 import { blockWithoutLease, warnOfCauses } from '../guards/causes';
 
 interface Request extends RollOptions {
@@ -86,7 +79,6 @@ type Ending = Promise<Result | undefined>;
 const STAGES = [
   revertFirst,
   finishBeforeAdoption,
-  keepRequests,
   chooseMethods,
   endIfDone,
   preflight,
@@ -123,19 +115,17 @@ async function readPlanning(options: Request): Promise<Planning> {
   const digest = planPorts(stack).planDigest(stack);
   const run = { ...options, programDigest: planPorts(stack).programDigest(stack) };
   const { previewed: known, policyPacks = [] } = options;
-  const isKnown =
-    known && replace.length === 0 && known.digest === (await updateDigest({ stack, planDigest: digest, policyPacks }));
-  const [previewed, context] = await Promise.all([
-    isKnown
+  const isKnown = known && known.digest === (await updateDigest({ stack, planDigest: digest, policyPacks }));
+  const {
+    previewed,
+    cluster: context,
+    requested,
+  } = await previewAsRoll(stack, replace, options.runId, async (forced, acceptUsedIds) =>
+    isKnown && forced.length === 0
       ? known.plan
-      : planRoll(
-          stack,
-          { ...contextOf(options), acceptUsedIds: interruptedVms.length > 0 },
-          options.policyPacks,
-          replace,
-        ),
-    readRolloutContext(stack).then((read) => compareMachines(stack, read)),
-  ]);
+      : planRoll(stack, { ...contextOf(options), acceptUsedIds }, policyPacks, forced),
+  );
+  if (requested.length > 0) run.replace = [...replace, ...requested];
   const inProgress = namesInProgress(leaseIn(context), context.state.halfReplacedNodes());
   const later = { plan: { ...previewed, pending: [] }, report: EMPTY_REPORT, urgent: [] };
   return { options: withPreview(run, previewed), context, inProgress, interruptedVms, digest, previewed, ...later };
@@ -157,12 +147,14 @@ async function planAndRun(request: Request): Promise<Result> {
 }
 
 async function runPlan(planning: Planning, continuation: Continuation): Promise<Result> {
-  const { options, context, digest, plan, urgent, inProgress } = planning;
+  const { context, digest, plan, urgent, inProgress } = planning;
   const { nodes } = plan;
   const { config, snapshot } = context;
-  refuseOtherProgram(options, 'its first change', 'roll');
-  noteConfirmedDeletions(options.stack, confirmedDeletionsIn(plan.deletions ?? []));
-  permitUsersLosses(options, usersLosses(plan.remaining));
+  refuseOtherProgram(planning.options, 'its first change', 'roll');
+  const options = {
+    ...planning.options,
+    ...consentsTo(planning.options.log, plan.deletions, usersLosses(plan.remaining)),
+  };
   logStart(planning);
   await configureFirst(options, urgent);
   // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.
@@ -218,13 +210,6 @@ async function finishBeforeAdoption({ options, context: { config, state }, inPro
   const nodes = unfinished.filter((name) => state.ofNode(name).length > 0 && (options.nodes?.includes(name) ?? true));
   const finished = await planAndRun({ ...options, nodes, isPart: true });
   return finished.exitCode === ExitCode.ok ? stopped(ExitCode.blocked, request) : finished;
-}
-
-/** A new plan has the VMs that an interrupted `roll --replace` has asked for. */
-function keepRequests({ options, context }: Planning): Ending | undefined {
-  const { replace = [] } = options;
-  const requested = stillRequested(options, context).filter((name) => !replace.includes(name));
-  return requested.length > 0 ? planAndRun({ ...options, replace: [...replace, ...requested] }) : undefined;
 }
 
 /** A node that turns out to have joined is planned again, like any other. */

@@ -30,7 +30,6 @@ import { RolloutStatus } from '../cluster/rolloutStatus';
 import { hasOutdatedComponents, updateComponents } from '../cluster/talosManifests';
 import { applyUpdate, type RollOptions } from '../common/update';
 import { refuseOtherProgram } from '../guards/otherProgram';
-import { noteGoneNodes } from '../../stack/settings';
 import { prepareSkip, type SkipUpdate } from '../common/lastUpdate';
 import type { Continuation } from './continuation';
 import { unlessIncomplete } from './incomplete';
@@ -62,8 +61,12 @@ export async function rollOut(options: RollOptions, config: StackConfig, confirm
   const status = new RolloutStatus(kubernetes, options);
   await status.flux.suspend(parseKustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
   await status.rolling(`${counted(confirmed.nodes.length, 'node')} to go`);
-  noteGoneNodes(options.stack, confirmed.plan.goneNodes ?? []);
-  const run: RollOptions = { ...options, beforeUpdate: () => status.flux.suspendAgain(), awaitingUpdate: new Map() };
+  const run: RollOptions = {
+    ...options,
+    goneNodes: confirmed.plan.goneNodes,
+    beforeUpdate: () => status.flux.suspendAgain(),
+    awaitingUpdate: new Map(),
+  };
   const rollout = { ...confirmed, options: run, kubernetes, status, skipUpdate };
   let result: Result | undefined;
   try {
@@ -170,7 +173,7 @@ async function changeBatches(rollout: Rollout): Promise<Result | undefined> {
     if (ending === 'rolled back') return stopped(exitCode, await afterRollback(options, batch));
     if (exitCode !== ExitCode.ok) return stopped(exitCode);
     const isBack = (name: string): boolean => nodes.some((node) => node.name === name && !left.includes(node));
-    noteGoneNodes(options.stack, plan.goneNodes?.filter((name) => !isBack(name)) ?? []);
+    options.goneNodes = plan.goneNodes?.filter((name) => !isBack(name));
   }
   return undefined;
 }

@@ -44,7 +44,7 @@ export function isActive(stack: Stack, lease: RolloutLease | undefined): boolean
 /** A run. A plan has no id. */
 export interface Asker {
   stack: Stack;
-  runId?: string;
+  runId?: string | undefined;
 }
 
 /** Whether another run is at work. */

@@ -2,7 +2,7 @@ import type { NodeInRun, RunContext } from '@prox-ops/operations/runtime/contrac
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import { narrowsTo } from '../../../config/run/narrowing';
-import { type Permissions, update, type UpdateOptions } from '../../engine/pulumi/engine';
+import { type Consents, type Permissions, update, type UpdateOptions } from '../../engine/pulumi/engine';
 import { hookProgressIn } from '../../engine/pulumi/hookProgress';
 import { recordInstalledAddOns } from '../../engine/repairs/installedAddOns';
 import { loosenDependencies } from '../../engine/repairs/repairs';
@@ -21,9 +21,13 @@ import { allows, NOTHING } from '@prox-ops/operations/runtime/contract/permissio
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { withoutReadBack } from '../../engine/repairs/readBack';
 import { combinePermissions, eachPermission } from '../../plan/permissions';
+import { confirmedDeletionsIn } from '../../plan/deletions';
+import type { Deletion } from '../../engine/vms/doomed';
+import type { UsersLoss } from '../../engine/state/usersResources';
+import { usersLossLines } from '../../show/usersResources';
 import { Blocked } from '../../run/exit';
 
-export interface NodeUpdateOptions {
+export interface NodeUpdateOptions extends Consents {
   stack: Stack;
   log: RunLog;
   runId: string;
@@ -32,6 +36,8 @@ export interface NodeUpdateOptions {
   signal: AbortSignal;
   /** What the confirmed plan allows. Undefined: nothing is confirmed yet, so no node may be touched. */
   permissions?: Permissions;
+  /** Names of the nodes that still lack the VM which was gone when the plan was made. The steps do not wait for them. */
+  goneNodes?: string[] | undefined;
   policyPacks?: string[];
   /** Digest of the program and the stack's files when the plan was made (see `planDigest`). */
   planDigest?: string;
@@ -88,8 +94,18 @@ export interface RollOptions extends NodeUpdateOptions, PlanOptions {
 export const EMPTY_REPORT: PreflightReport = { blockers: [], warnings: [], replicas: {}, storage: {}, expected: {} };
 
 /** The context that all updates of a run share. */
-export function contextOf({ runId, batch }: Pick<NodeUpdateOptions, 'runId' | 'batch'>): RunContext {
-  return { runId, ...(batch && { batch }) };
+export function contextOf({
+  runId,
+  batch,
+  goneNodes,
+}: Pick<NodeUpdateOptions, 'runId' | 'batch' | 'goneNodes'>): RunContext {
+  return { runId, ...(batch && { batch }), ...(goneNodes && { goneNodes }) };
+}
+
+/** Call once a plan is confirmed. It logs the user's resources that will be lost, because `--yes` shows no plan. */
+export function consentsTo(log: RunLog, deletions: Deletion[] = [], losses: UsersLoss[] = []): Consents {
+  for (const line of usersLossLines(losses)) log.notice('program', line);
+  return { confirmedDeletions: confirmedDeletionsIn(deletions), confirmedLosses: losses };
 }
 
 /** The options of a run that may also do this. */
@@ -125,7 +141,7 @@ interface RollUpdate extends Omit<UpdateOptions, 'signal'> {
 
 /** Runs one engine update with the run's id, policies and log. All updates of single nodes and templates start here. */
 export async function applyUpdate(options: NodeUpdateOptions, rollUpdate: RollUpdate): Promise<void> {
-  const { stack, log } = options;
+  const { stack, log, confirmedDeletions, confirmedLosses } = options;
   const { signal, policyPacks = options.policyPacks, isBetweenChanges, deletes = [], ...rest } = rollUpdate;
   const permissions = eachPermission(options.permissions, (own, node) =>
     own.upTo === 'delete' && !deletes.includes(node) ? { ...own, upTo: 'stop' } : own,
@@ -136,6 +152,8 @@ export async function applyUpdate(options: NodeUpdateOptions, rollUpdate: RollUp
   const given = {
     ...rest,
     permissions,
+    confirmedDeletions,
+    confirmedLosses,
     ...(targets && { targets }),
     ...(signal && { signal }),
     ...(options.beforeUpdate && { beforeUpdate: options.beforeUpdate }),

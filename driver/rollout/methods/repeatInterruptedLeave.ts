@@ -42,7 +42,14 @@ export async function repeatLeftSteps(
   const wantsDataDisk = hadDataDisk && planned.dataDisks.length > 0 && node.host === planned.host;
   const options = stepOptions(run, name, tracker);
   const command = runningCommand(options.deps?.env);
-  const env = { ...options.deps?.env, ...runEnvironment({ command, steps: { settings: inputs.settings } }) };
+  const env = {
+    ...options.deps?.env,
+    ...runEnvironment({
+      command,
+      ...(run.goneNodes && { goneNodes: run.goneNodes }),
+      steps: { settings: inputs.settings },
+    }),
+  };
   const steps = new NodeSteps({ ...inputs, node }, { ...options, deps: { ...options.deps, env } });
   if (fate === 'follows' && hasVm) await provideMissingHolders(steps, state, planned);
   // Only steps that the engine runs know the devices of the next VM.

@@ -7,6 +7,7 @@ import { keepEvidence } from './evidence';
 import { PhaseTracker, stepReport } from './phaseTracker';
 import type { NodeUpdateOptions } from '../common/update';
 import { clusterPorts } from '../../engine/access/ports';
+import { runContext, runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';
 import { NOTHING } from '@prox-ops/operations/runtime/contract/permission';
 
 /** The position of a batch's first node in the run, and the number of all nodes. */
@@ -40,14 +41,14 @@ export function procedureRun(
   };
 }
 
-type StepRun = Pick<NodeUpdateOptions, 'runId' | 'log' | 'batch' | 'watch' | 'permissions'> & {
+type StepRun = Pick<NodeUpdateOptions, 'runId' | 'log' | 'batch' | 'watch' | 'permissions' | 'goneNodes'> & {
   stack: object;
   signal?: AbortSignal;
 };
 
 /** For lifecycle steps that the driver runs itself. */
 export function stepOptions(
-  { stack, runId, signal, batch, log, watch, permissions }: StepRun,
+  { stack, runId, signal, batch, log, watch, permissions, goneNodes }: StepRun,
   node: string,
   tracker = new PhaseTracker(node, log),
 ): InPlaceOptions {
@@ -55,7 +56,9 @@ export function stepOptions(
   const { clock, deps } = clusterPorts(stack);
   const permission = permissions?.[node] ?? NOTHING;
   return {
-    deps,
+    deps: goneNodes
+      ? { ...deps, env: { ...deps.env, ...runEnvironment({ ...runContext(deps.env), goneNodes }) } }
+      : deps,
     watch,
     ctx: { runId, clock, permission, report, reportDetail: report, ...(signal && { signal }), ...(batch && { batch }) },
     onPhase: (phase, state) => tracker.note({ phase, state }),

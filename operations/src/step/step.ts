@@ -221,12 +221,11 @@ export type OverridableInputs = Pick<LifecycleInputs, 'access' | 'settings'>;
  * resource was created with, and ignore later edits of the stack file and `--set`.
  */
 export function withStepSettings<T extends OverridableInputs>(made: T, env: Environment): T {
-  const { steps } = runContext(env);
-  if (!steps) return made;
-  const { settings, linstor = made.access.linstor } = steps;
+  const { steps, goneNodes } = runContext(env);
+  const { settings = made.settings, linstor = made.access.linstor } = steps ?? {};
   return {
     ...made,
-    settings: { ...settings, ...formerPool(made, settings) },
+    settings: { ...settings, ...formerPool(made, settings), ...(goneNodes && { goneNodes }) },
     access: { ...made.access, ...(linstor && { linstor }) },
   };
 }

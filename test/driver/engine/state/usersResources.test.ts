@@ -7,7 +7,6 @@ import { VM_TYPE } from '../../../../driver/engine/state/state';
 import {
   dividedListener,
   mayLoseData,
-  noteConfirmedLosses,
   refuseUnconfirmedDestroy,
   refuseUnconfirmedUpdate,
 } from '../../../../driver/engine/state/usersResources';
@@ -121,23 +120,33 @@ describe("an update of a stack with resources of the user's own program", () => 
 
   it('is refused if it would lose one that the confirmed plan has not named', async () => {
     const stack = stackWith(bucket, nas);
-    const check = (...events: EngineEvent[]) => refuseUnconfirmedUpdate(stack, undefined, previewing(...events));
-    await assert.rejects(check(stepOf('replace', nas)), { exitCode: 2, message: /would replace nas-vm \(VM\)/ });
-    noteConfirmedLosses(stack, [{ urn: nas.urn, action: 'replace' }]);
+    await assert.rejects(refuseUnconfirmedUpdate(stack, {}, previewing(stepOf('replace', nas))), {
+      exitCode: 2,
+      message: /would replace nas-vm \(VM\)/,
+    });
+    const confirmedLosses = [{ urn: nas.urn, action: 'replace' as const }];
+    const check = (...events: EngineEvent[]) =>
+      refuseUnconfirmedUpdate(stack, { confirmedLosses }, previewing(...events));
     await check(stepOf('replace', nas), stepOf('update', bucket));
     await assert.rejects(
       check(stepOf('delete', nas), stepOf('delete', bucket)),
       /delete nas-vm .* delete photo_backups/,
     );
-    await assert.rejects(refuseUnconfirmedDestroy(stack, [nas.urn]), /would delete nas-vm/);
-    await refuseUnconfirmedDestroy(stack, [OURS.vm.urn]);
+    await assert.rejects(
+      refuseUnconfirmedDestroy(stack, { targets: [nas.urn], confirmedLosses }),
+      /would delete nas-vm/,
+    );
+    await refuseUnconfirmedDestroy(stack, { targets: [OURS.vm.urn] });
   });
 
   it('needs no further preview if it cannot reach one', async () => {
     const never = () => assert.fail('expected no preview');
-    await refuseUnconfirmedUpdate(stackWith(), undefined, never);
-    await refuseUnconfirmedUpdate(stackWith(nas), [OURS.vm.urn], never);
-    await assert.rejects(refuseUnconfirmedUpdate(stackWith(nas), ['**'], previewing(stepOf('delete', nas))), /nas-vm/);
+    await refuseUnconfirmedUpdate(stackWith(), {}, never);
+    await refuseUnconfirmedUpdate(stackWith(nas), { targets: [OURS.vm.urn] }, never);
+    await assert.rejects(
+      refuseUnconfirmedUpdate(stackWith(nas), { targets: ['**'] }, previewing(stepOf('delete', nas))),
+      /nas-vm/,
+    );
   });
 
   it('keeps their steps from the listener that follows the nodes', () => {

@@ -58,7 +58,7 @@ export interface Run {
   isLocked?: (error: unknown) => Promise<boolean>;
 }
 
-const STOPPED = 'The change was stopped by Ctrl-C.';
+const STOPPED = 'The change was stopped on request.';
 
 /**
  * All nodes of a batch finish one stage before the next begins. Otherwise, a pod could move to another node of the batch and

@@ -1,8 +1,10 @@
 import type { CephCheck } from '../clients/proxmox/ceph.js';
 
 /*
- * The health codes of Ceph 19 and 20, for Rook and for the Ceph of the Proxmox hosts. A code decides, not Ceph's overall
+ * The health codes of Ceph 19 to 21, for Rook and for the Ceph of the Proxmox hosts. A code decides, not Ceph's overall
  * health: a complete cluster can be HEALTH_ERR for months, and a HEALTH_WARN can mean that only one copy is left.
+ * Ceph's manual lacks some codes. Its source has all: in src/mon, OSDMap.cc, MDSMap.cc, MMDSBeacon.h, BlueStore.cc and the
+ * manager's modules.
  */
 
 type Danger =
@@ -44,6 +46,10 @@ const ROWS: readonly [codes: string, HealthCode][] = [
   ['PG_DEGRADED', { danger: 'missing copies', ...WHILE_OSDS_RETURN, cure: 'give each pool enough hosts with OSDs' }],
   ['PG_AVAILABILITY', { danger: 'missing copies', ...WHILE_OSDS_RETURN, stopsClients: true, cure: START_OSDS }],
   ['PG_RECOVERY_FULL PG_BACKFILL_FULL', { danger: 'missing copies', cure: MAKE_ROOM }],
+  [
+    'DEGRADED_STRETCH_MODE RECOVERING_STRETCH_MODE',
+    { danger: 'missing copies', endsByItself: true, cure: 'start the OSDs and monitors of the site that is missing' },
+  ],
   ['MON_DOWN', { danger: 'missing monitor', endsByItself: true, cure: 'start the monitor, or replace it' }],
 
   ['OSD_FULL', { danger: 'weakness', stopsClients: true, cure: MAKE_ROOM }],
@@ -56,17 +62,20 @@ const ROWS: readonly [codes: string, HealthCode][] = [
   // Rook sets the flag noout on a drained host, and removes it when Ceph has recovered.
   ['OSD_FLAGS', { danger: 'weakness', ...WHILE_OSDS_RETURN, cure: 'remove the flags (ceph osd unset-group)' }],
   ['OBJECT_MISPLACED', { danger: 'weakness', ...WHILE_OSDS_RETURN, cure: 'check the CRUSH rules of the pools' }],
-  ['SLOW_OPS', { danger: 'weakness', ...WHILE_OSDS_RETURN, cure: 'check the disk and the load of the slow daemon' }],
+  [
+    'SLOW_OPS REQUEST_SLOW REQUEST_STUCK PENDING_CREATING_PGS',
+    { danger: 'weakness', ...WHILE_OSDS_RETURN, cure: 'check the disk and the load of the slow daemon' },
+  ],
   ['MON_CLOCK_SKEW', { danger: 'weakness', endsByItself: true, cure: 'synchronize the clocks of the monitors' }],
   ['MON_NETSPLIT', { danger: 'weakness', endsByItself: true, cure: CHECK_NETWORK }],
   // Without a manager, the state of the placement groups is out of date.
   ['MGR_DOWN', { danger: 'weakness', endsByItself: true, cure: 'start a manager' }],
   [
-    'FS_DEGRADED FS_WITH_FAILED_MDS MDS_UP_LESS_THAN_MAX MDS_INSUFFICIENT_STANDBY',
+    'FS_DEGRADED FS_WITH_FAILED_MDS MDS_UP_LESS_THAN_MAX MDS_INSUFFICIENT_STANDBY MDS_ESTIMATED_REPLAY_TIME',
     { danger: 'weakness', endsByItself: true, cure: START_MDS },
   ],
   [
-    'MDS_SLOW_REQUEST MDS_SLOW_METADATA_IO MDS_TRIM MDS_CLIENTS_LAGGY',
+    'MDS_SLOW_REQUEST MDS_SLOW_METADATA_IO MDS_TRIM MDS_CLIENTS_LAGGY MDS_CLIENTS_LAGGY_MANY',
     { danger: 'weakness', ...WHILE_OSDS_RETURN, cure: 'check the load of the metadata servers and of their OSDs' },
   ],
   [
@@ -79,11 +88,17 @@ const ROWS: readonly [codes: string, HealthCode][] = [
   ],
 
   ['OSDMAP_FLAGS', { danger: 'weakness', cure: 'remove the flags (ceph osd unset)' }],
-  ['OSD_NEARFULL OSD_BACKFILLFULL BLUEFS_AVAILABLE_SPACE BLUEFS_LOW_SPACE', { danger: 'weakness', cure: MAKE_ROOM }],
+  [
+    'OSD_NEARFULL OSD_BACKFILLFULL POOL_NEARFULL POOL_BACKFILLFULL BLUEFS_AVAILABLE_SPACE BLUEFS_LOW_SPACE',
+    { danger: 'weakness', cure: MAKE_ROOM },
+  ],
+  // POOL_NEAR_FULL is about a quota. POOL_NEARFULL, above, is about the OSDs of the pool.
   ['POOL_NEAR_FULL CACHE_POOL_NEAR_FULL', { danger: 'weakness', cure: 'delete data, or raise the limit of the pool' }],
   ['OSD_OUT_OF_ORDER_FULL', { danger: 'weakness', cure: 'order the ratios nearfull, backfillfull and full' }],
   ['MON_DISK_LOW', { danger: 'weakness', cure: 'free space on the disk of the monitor' }],
   ['MON_DISK_BIG', { danger: 'weakness', cure: 'compact the database of the monitor' }],
+  ['MON_COLOCATED', { danger: 'weakness', cure: 'give each monitor a host of its own' }],
+  ['MULTIMDS_WITH_OLDSNAPS', { danger: 'weakness', cure: 'set max_mds of the file system to 1' }],
   ['TOO_FEW_OSDS', { danger: 'weakness', cure: 'add OSDs' }],
   ['POOL_NO_REDUNDANCY', { danger: 'weakness', cure: 'give the pool more than one copy' }],
   ['BLAUM_ROTH_W_IS_NOT_PRIME', { danger: 'weakness', cure: 'move the data to a pool with another erasure code' }],
@@ -93,7 +108,7 @@ const ROWS: readonly [codes: string, HealthCode][] = [
   ],
   [
     `OSD_TOO_MANY_REPAIRS BLUESTORE_SPURIOUS_READ_ERRORS BLOCK_DEVICE_STALLED_READ_ALERT WAL_DEVICE_STALLED_READ_ALERT
-     DB_DEVICE_STALLED_READ_ALERT`,
+     DB_DEVICE_STALLED_READ_ALERT EXTBLKDEV`,
     { danger: 'weakness', cure: CHECK_DISK },
   ],
   ['BLUESTORE_DISK_SIZE_MISMATCH OSD_FILESTORE', { danger: 'weakness', cure: 'create the OSD again' }],
@@ -106,7 +121,7 @@ const ROWS: readonly [codes: string, HealthCode][] = [
   ['NVMEOF_SINGLE_GATEWAY', { danger: 'weakness', cure: 'add a second gateway' }],
   [
     `INCORRECT_NUM_BUCKETS_STRETCH_MODE UNEVEN_WEIGHTS_STRETCH_MODE STRETCH_MODE_BUCKET_WEIGHT_IMBALANCE
-     NONEXISTENT_MON_CRUSH_LOC_STRETCH_MODE`,
+     NONEXISTENT_MON_CRUSH_LOC_STRETCH_MODE MON_LOCATION_NOT_SET`,
     { danger: 'weakness', cure: 'give the cluster two sites of equal weight, each with its monitors' },
   ],
 
@@ -133,6 +148,7 @@ const ROWS: readonly [codes: string, HealthCode][] = [
   ['MGR_MODULE_ERROR MGR_MODULE_DEPENDENCY', { danger: 'none', cure: 'restart the manager, or disable the module' }],
   ['BLUESTORE_SLOW_OP_ALERT', { danger: 'none', cure: CHECK_DISK }],
   ['BLUEFS_SPILLOVER', { danger: 'none', cure: 'give the OSD a larger device for its database' }],
+  ['BLUESTORE_BLUEFS_OVERSIZED', { danger: 'none', cure: 'compact the database of the OSD' }],
   ['BLUESTORE_FRAGMENTATION BLUESTORE_FREE_FRAGMENTATION', { danger: 'none', cure: 'create the OSD again' }],
   [
     'BLUESTORE_LEGACY_STATFS BLUESTORE_NO_PER_POOL_OMAP BLUESTORE_NO_PER_PG_OMAP',
@@ -158,6 +174,13 @@ const ROWS: readonly [codes: string, HealthCode][] = [
   [
     'MDS_CACHE_OVERSIZED MDS_CLIENT_RECALL MDS_CLIENT_RECALL_MANY MDS_CLIENT_OLDEST_TID MDS_CLIENT_OLDEST_TID_MANY',
     { danger: 'none', cure: 'restart the client, or give the metadata server a larger cache' },
+  ],
+  ['MDS_CLIENTS_BROKEN_ROOTSQUASH', { danger: 'none', cure: 'upgrade the clients that use root_squash' }],
+  ['FS_INLINE_DATA_DEPRECATED', { danger: 'none', cure: 'turn off inline_data of the file system' }],
+  ['DEPRECATED_EC_PLUGIN', { danger: 'none', cure: 'move the data to a pool with another erasure code' }],
+  [
+    'MGR_INFLUX_NO_SERVER MGR_INFLUX_SEND_FAILED MGR_INFLUX_DB_LIST_FAILED MGR_INFLUX_QUEUE_FULL',
+    { danger: 'none', cure: "check the server of the manager's module influx" },
   ],
   ['TELEMETRY_CHANGED', { danger: 'none', cure: 'turn telemetry on again, or off' }],
   ['DASHBOARD_DEBUG', { danger: 'none', cure: "turn off the dashboard's debug mode" }],

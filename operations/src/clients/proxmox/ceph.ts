@@ -89,17 +89,22 @@ export async function readCeph(api: Reader, host?: string): Promise<HostCeph | u
   return undefined;
 }
 
+/** Ceph also lists mere notes among its codes, such as POOL_SCRUB_FLAGS. They have the severity HEALTH_OK. */
+export function isCephProblem([, { severity }]: [code: string, { severity?: string }]): boolean {
+  return severity !== 'HEALTH_OK';
+}
+
 async function readFrom(api: Reader, path: string, host?: string): Promise<Omit<HostCeph, 'storages'>> {
   const status = await readPath<Status>(api, `${path}/status`);
-  const checks = Object.entries(status.health.checks ?? {}).map(
-    ([code, { severity, summary, detail = [], muted }]) => ({
+  const checks = Object.entries(status.health.checks ?? {})
+    .filter(isCephProblem)
+    .map(([code, { severity, summary, detail = [], muted }]) => ({
       code,
       message: summary.message,
       details: detail.map(({ message }) => message),
       isError: severity === 'HEALTH_ERR',
       isMuted: Boolean(muted),
-    }),
-  );
+    }));
   if (host === undefined) return { checks, daemons: [], needed: [] };
   const [{ root }, places] = await Promise.all([
     readPath<{ root: Branch }>(api, `${path}/osd`),

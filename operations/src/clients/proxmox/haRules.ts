@@ -10,8 +10,12 @@ export interface HaRule {
   resources: string;
   /** Hosts, each perhaps with a priority: `pve1:2,pve2`. */
   nodes?: string;
-  /** Its resources run only on these hosts. */
+  /** `negative`: its resources avoid these hosts. Otherwise they prefer them. */
+  affinity?: string;
+  /** The rule holds even if no other host is left. */
   strict?: number;
+  /** Proxmox ignores a rule that contradicts another one. */
+  errors?: unknown;
   disable?: number;
   digest?: string;
 }

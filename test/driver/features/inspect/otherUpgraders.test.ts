@@ -48,6 +48,19 @@ describe('another upgrader in the cluster', () => {
     assert.match(found?.next?.text ?? '', /kubectl annotate talosupgrade home tuppr\S+\/suspend=true$/);
   });
 
+  it('says when tuppr would undo the upgrade of nodes that it skips for now', async () => {
+    const completedNodes = (await world.kubernetes.list<{ metadata: { name: string } }>('/api/v1/nodes'))!.map(
+      ({ metadata }) => metadata.name,
+    );
+    tuppr('talos', RELEASE.talos, { status: { phase: 'Completed', completedNodes } });
+    assert.match(
+      (await findings(NEXT))[0]?.message ?? '',
+      /v1\.13\.10 once its object changes or a node is added, because/,
+    );
+    tuppr('talos', RELEASE.talos, { status: { phase: 'Completed', completedNodes: completedNodes.slice(1) } });
+    assert.match((await findings(NEXT))[0]?.message ?? '', /v1\.13\.10, because/);
+  });
+
   it('is only named without a release, or for the other part', async () => {
     tuppr('talos', NEXT.talos);
     for (const target of [{}, NEXT_KUBERNETES]) assert.deepEqual(await severities(target), WARNS);

@@ -204,6 +204,20 @@ describe('the hosts of a simulated cluster', () => {
       assert.deepEqual(await warnings('ha-failover-fails'), []);
     });
 
+    it('gets no warning for a VM whose rule avoids all other hosts, unless Proxmox ignores the rule', async () => {
+      await start({ system: 'ceph', data: 'local-lvm' });
+      withHa(112);
+      const others = site.proxmox.site.hosts.all().flatMap(({ name }) => (name === 'thor' ? [] : name));
+      const rule = { rule: 'home', type: 'node-affinity', resources: 'vm:112', affinity: 'negative', strict: 1 };
+      const warningsWith = async (more: object): Promise<number> => {
+        site.proxmox.site.memberships.rules.splice(0, 1, { ...rule, ...more });
+        return (await warnings('ha-failover-fails')).length;
+      };
+      assert.equal(await warningsWith({ nodes: others.join() }), 0);
+      assert.equal(await warningsWith({ nodes: 'thor' }), 1);
+      assert.equal(await warningsWith({ nodes: others.join(), errors: { resources: 'is in another rule' } }), 1);
+    });
+
     it('gets no warning for a VM that a restricted group of Proxmox VE 8 keeps on its host', async () => {
       await start({ system: 'ceph', data: 'local-lvm' });
       const { memberships } = site.proxmox.site;

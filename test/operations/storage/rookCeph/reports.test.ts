@@ -59,6 +59,12 @@ describe('what Rook-Ceph reports', () => {
         await home.lastStep();
       });
 
+    it('with the severity HEALTH_OK does not block next to a harmless warning', async () => {
+      reports({ POOL_SCRUB_FLAGS: 'HEALTH_OK', RECENT_CRASH: WARN }, '', WARN);
+      assert.doesNotMatch(await plan(), /blocker|POOL_SCRUB_FLAGS/);
+      await home.firstStep();
+    });
+
     it('about missing copies counts next to a harmless error, with the advice to wait', async () => {
       reports({ AUTH_INSECURE_SERVICE_TICKETS: ERR, PG_DEGRADED: WARN });
       assert.match(await plan(), /^blocker - ceph: .*HEALTH_ERR, PG_DEGRADED => Wait until/m);

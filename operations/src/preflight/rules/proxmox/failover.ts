@@ -30,7 +30,8 @@ export function failsOver({ ha }: Memberships): boolean {
 export function failoverFindings(vm: HaVm, site: ProxmoxSite): Finding[] {
   const { node, vmId, host } = vm;
   const missing = [...localDisks(vm, site), ...localDevices(vm, site)];
-  if (missing.length === 0 || !failsOver(vm.memberships) || vm.rules.some((rule) => keepsOn(host, rule))) return [];
+  if (missing.length === 0 || !failsOver(vm.memberships) || vm.rules.some((rule) => keepsOn(host, rule, site)))
+    return [];
   return [
     warning('ha-failover-fails', {
       node,
@@ -43,9 +44,11 @@ export function failoverFindings(vm: HaVm, site: ProxmoxSite): Finding[] {
   ];
 }
 
-function keepsOn(host: string, { nodes, strict, disable }: HaRule): boolean {
-  const allowed = nodes?.split(',').map((one) => one.split(':')[0]);
-  return Number(strict) === 1 && !Number(disable) && allowed?.every((one) => one === host) === true;
+function keepsOn(host: string, { nodes, affinity, strict, disable, errors }: HaRule, site: ProxmoxSite): boolean {
+  if (nodes === undefined || Number(strict) !== 1 || Number(disable) || errors) return false;
+  const listed = nodes.split(',').map((one) => one.split(':')[0]);
+  const unlisted = site.hosts.map(({ name }) => name).filter((name) => !listed.includes(name));
+  return (affinity === 'negative' ? unlisted : listed).every((one) => one === host);
 }
 
 /** Replication copies only the ZFS disks that the VM owns, and so no data disk that outlives it. */

@@ -23,6 +23,8 @@ export interface OtherUpgrader {
   version: string | undefined;
   /** Absent: all nodes. */
   nodeSelector?: V1LabelSelector | undefined;
+  /** Nodes that it skips until it starts again. */
+  completed?: string[] | undefined;
   /** It installs nothing until someone resumes or resets it. */
   isIdle: boolean;
   /** The kubectl command that stops it. */
@@ -31,7 +33,7 @@ export interface OtherUpgrader {
 
 interface TupprUpgrade extends KubeObject {
   spec?: Partial<Record<OtherUpgrader['of'], { version?: string }>> & { nodeSelector?: V1LabelSelector };
-  status?: { phase?: string };
+  status?: { phase?: string; completedNodes?: string[] };
 }
 
 interface UpgradePlan extends KubeObject {
@@ -59,6 +61,7 @@ function fromTuppr(of: OtherUpgrader['of'], { metadata, spec, status }: TupprUpg
     of,
     version: spec?.[of]?.version,
     nodeSelector: spec?.nodeSelector,
+    completed: status?.completedNodes,
     // Any value suspends it, also "false".
     isIdle: metadata.annotations?.[`${TUPPR}/suspend`] !== undefined || status?.phase === 'Failed',
     stop: `kubectl annotate ${of}upgrade ${metadata.name} ${TUPPR}/suspend=true`,
@@ -101,11 +104,13 @@ export function upgraderFindings(changes: NodeChange[], nodes: Node[], upgraders
     // With the same release, it upgrades these nodes, too. Two nodes that are away at once can cost etcd's quorum.
     if (!first) return { ...namedUpgrader(upgrader), severity: 'blocker' };
     const names = named([...new Set(undone.map(({ name }) => name))]);
+    const isSkipped = undone.every(({ name }) => upgrader.completed?.includes(name));
+    const when = isSkipped ? ' once its object changes or a node is added' : '';
     return blocker('other-upgrader-disagrees', {
       object,
       expected: first.gets,
       found: first.wanted ?? '',
-      message: `${controller} would undo the upgrade of ${names} to ${NAMES[of]} ${first.gets}, because its ${object} asks for ${first.wanted}.`,
+      message: `${controller} would undo the upgrade of ${names} to ${NAMES[of]} ${first.gets}${when}, because its ${object} asks for ${first.wanted}.`,
       next: howToStop(upgrader),
     });
   });

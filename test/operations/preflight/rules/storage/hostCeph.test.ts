@@ -46,6 +46,20 @@ describe('Ceph on the Proxmox hosts', () => {
     assert.deepEqual([await drain('odin'), await remove(ON_CEPH)], ['', '']);
   });
 
+  it('ignores a code with the severity HEALTH_OK, also an unknown one', async () => {
+    const note = { message: 'Some pool(s) have the nodeep-scrub flag(s) set', severity: 'HEALTH_OK' };
+    ceph().checks.set('POOL_SCRUB_FLAGS', note).set('NOTE_OF_TOMORROW', note);
+    assert.match(await drain('odin'), /^warning 'ceph-noout-unset'/);
+    assert.equal(await remove(ON_CEPH), '');
+  });
+
+  for (const level of ['NEARFULL', 'BACKFILLFULL'])
+    it(`only warns of OSD_${level}, and of the code that Ceph adds for its pools`, async () => {
+      ceph().checks.set(`OSD_${level}`, { message: '1 osd(s)' }).set(`POOL_${level}`, { message: '2 pool(s)' });
+      assert.doesNotMatch(await drain('odin'), /blocker/);
+      assert.match(await drain('odin'), new RegExp(`^warning 'ceph-warns': .*POOL_${level}`));
+    });
+
   it('lets only the host with the failed OSD go down, and a host without Ceph', async () => {
     ceph().failedOsds.add(1);
     assert.match(await drain('thor', ['OSD_DOWN', 'PG_DEGRADED']), /^blocker 'ceph-weakened': thor .*OSD_DOWN/);

@@ -13,7 +13,7 @@ const OF_PROBLEM = [
 ];
 const OF_NODE_IN_PROGRESS = [
   ...(['node', 'step', 'vm', 'wantsNewVm', 'fault', 'undo', 'before', 'served', 'namePaths', 'memberships'] as const),
-  ...(['savedBoot', 'installBoot', 'dataDisk', 'keeps', 'held', 'evacuated', 'replicasLost'] as const),
+  ...(['savedBoot', 'installBoot', 'dataDisk', 'keeps', 'held', 'evacuated'] as const),
   ...(['pools', 'places', 'longhornDisks'] as const),
 ];
 

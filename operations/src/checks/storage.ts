@@ -62,7 +62,7 @@ async function linstorPart({ session, excused = [], away }: CheckContext): Promi
         ...symptom(text, `LINSTOR has a faulty replica of ${text}.`),
         left,
       })),
-      ...nodeFaults(nodes, excused).map((text) => symptom(text, `LINSTOR cannot use its ${text}.`)),
+      ...nodeFaults(view, excused).map((text) => symptom(text, `LINSTOR cannot use its ${text}.`)),
       ...missingProtection(view, excused),
     ],
   };

@@ -48,7 +48,7 @@ export async function storageReport(
     const { namespace = '', name: claim = '' } = volume?.spec?.claimRef ?? {};
     return claim === '' ? name : `${name} (claim ${namespace}/${claim})`;
   };
-  const nodes = nodeFaults(view.nodes, '');
+  const nodes = nodeFaults(view);
   const report: Required<StorageReport> = { adopted: [], degraded: [], stranded: [], lost: [], unknown: [], nodes };
   for (const { name } of view.definitions) note(report, view, name, claimed(name), newDisks);
   const handles = ours.map(({ spec }) => spec?.csi?.volumeHandle ?? '');

@@ -29,8 +29,6 @@ export interface NodeInProgress {
   places: Record<string, number>;
   /** The VM that was evacuated had a data disk for LINSTOR. Its next VM may have none. */
   hadSatellite?: true;
-  /** LINSTOR has forgotten its replicas, which were lost with its disk. The join replaces them. */
-  replicasLost?: true;
   /** LINSTOR storage pools whose empty entry was deleted. They must exist again before the join is complete. */
   pools?: string[];
   /** Storage systems whose copies on the node stay on its data disk. Absent: not decided, or the disk is not kept. */
@@ -125,7 +123,6 @@ const PREFIX = 'prox-ops.io/';
 const PARTS = [
   ['prox-ops.io/pools', 'pools'],
   ['prox-ops.io/had-satellite', 'hadSatellite'],
-  ['prox-ops.io/replicas-lost', 'replicasLost'],
   ['prox-ops.io/keeps', 'keeps'],
   ['prox-ops.io/data-disk', 'dataDisk'],
   ['prox-ops.io/leaves-disk', 'leavesDisk'],

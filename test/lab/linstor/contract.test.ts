@@ -69,9 +69,7 @@ describe(`what prox-ops assumes of LINSTOR, with ${OWN ? 'your' : "the lab's"} c
   async function evacuateAndOpen(node: string): Promise<LinstorView> {
     await linstor.setProperties(node, { override_props: { [TARGET]: 'False' } });
     await linstor.evacuate(node);
-    assert.deepEqual(nodeFaults((await settled((view) => !has(node)(view))).nodes, []), [
-      `satellite ${node}: EVACUATE`,
-    ]);
+    assert.deepEqual(nodeFaults(await settled((view) => !has(node)(view))), [`satellite ${node}: EVACUATE`]);
     await linstor.restore(node);
     await linstor.setProperties(node, { delete_props: [TARGET] });
     await pass(3);

@@ -114,6 +114,7 @@ describe('health checks', () => {
 
     it('fails with a faulty resource or an offline satellite', async () => {
       world.linstor.replica('pvc-1', 'w1', 1, { flags: ['INACTIVE'] });
+      world.linstor.replica('pvc-1', 'w2');
       world.linstor.find('w2').connection_status = 'OFFLINE';
       assert.match(await look('storage'), /^fail: pvc-1 on w1: INACTIVE; satellite w2: OFFLINE .*docs\/outages\.md/);
     });

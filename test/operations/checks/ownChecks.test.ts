@@ -103,9 +103,9 @@ describe('rollout.checks', () => {
     const env = { PULUMI_CONFIG_PASSPHRASE: 'p', MINE: 'm' };
     assert.equal(
       await result({ command: 'echo a; echo $PROX_OPS_NODE$PULUMI_CONFIG_PASSPHRASE$MINE; exit 3' }, env),
-      'exit code 3: w1m',
+      'exit code 3: a w1m',
     );
-    assert.match(await result({ command: 'cat "$KUBECONFIG"; false' }), /client-key-data: \[secret\]/);
+    assert.match(await result({ command: 'cat "$KUBECONFIG"; false' }), /user: \{\[secret\]$/);
     assert.equal(existsSync((await result({ command: 'echo $KUBECONFIG; false' })).split(': ')[1]!), false);
     assert.match(await result({ command: ['./missing'] }), /cannot start .\/missing/);
   });

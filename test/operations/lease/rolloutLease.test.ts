@@ -292,6 +292,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
     });
 
     it('fails if another satellite is offline or has a flag', async () => {
+      world.linstor.replica('pvc-1', 'w2');
       world.linstor.find('w2').connection_status = 'OFFLINE';
       world.linstor.find('w3').flags = ['EVACUATE'];
       await expectStepError(leaveTurn('w1'), /satellite w2: OFFLINE .*docs\/outages/, /satellite w3: EVACUATE/);

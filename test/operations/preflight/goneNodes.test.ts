@@ -63,7 +63,7 @@ describe('nodes whose VMs are gone with their host', () => {
     secondReplica();
     await new NodeSteps(home.world).leave('evacuation');
     assert.deepEqual(home.world.linstor.writes, ['lose w1']);
-    assert.equal(home.world.lease()?.metadata.annotations['prox-ops.io/replicas-lost'], 'true');
+    assert.match(home.world.lease()?.metadata.annotations['prox-ops.io/places'] ?? '', /:2\b/);
   });
 
   it('get their replicas replaced when they join again', async () => {

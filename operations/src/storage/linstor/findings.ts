@@ -11,6 +11,7 @@ import {
   faults,
   findNamed,
   hasFlag,
+  isLeftover,
   lastCopies,
   LEAVING,
   nodeFaults,
@@ -123,7 +124,7 @@ function faulty(view: LinstorView, away: readonly string[]): FindingOrList {
 
 function satellites(view: LinstorView, away: string[]): Finding[] {
   return view.nodes.flatMap((node) =>
-    nodeFaults([node], away).map((found) =>
+    nodeFaults({ ...view, nodes: [node] }, away).map((found) =>
       blocker('linstor-satellite-unready', {
         object: 'LINSTOR',
         message: `No node is drained until LINSTOR has all other satellites online and without flags (${found}).`,
@@ -144,7 +145,7 @@ function removeFlags(node: string): string {
 /** The evacuation stops if the node has flags that this rollout did not set. */
 function ownFlags(view: LinstorView, node: string): FindingOrList {
   const own = findNamed(view.nodes, node);
-  if (!own || !hasFlag(own, ...LEAVING)) return [];
+  if (!own || !hasFlag(own, ...LEAVING) || isLeftover(view, node)) return [];
   return blocker('linstor-satellite-flagged', {
     node,
     object: `LINSTOR node ${own.name}`,

@@ -1,12 +1,5 @@
 import type { Linstor } from '../../clients/linstor/client.js';
-import type {
-  LinstorDefinition,
-  LinstorGroup,
-  LinstorNode,
-  LinstorPool,
-  LinstorResource,
-  LinstorSnapshot,
-} from '../../clients/linstor/types.js';
+import type { LinstorDefinition, LinstorGroup, LinstorPool, LinstorResource } from '../../clients/linstor/types.js';
 import {
   diskfulOf,
   findNamed,
@@ -18,17 +11,15 @@ import {
   replicasToMove,
   sameName,
   sizeOf,
+  type Satellites,
 } from './rules.js';
 import { GIB } from '../../runtime/sizes.js';
 
 /** Everything that decides where replicas can be placed. */
-export interface LinstorView {
-  nodes: LinstorNode[];
-  resources: LinstorResource[];
+export interface LinstorView extends Satellites {
   pools: LinstorPool[];
   groups: LinstorGroup[];
   definitions: LinstorDefinition[];
-  snapshots: LinstorSnapshot[];
   /** Properties of the controller, which apply to everything that does not set them. */
   props: Record<string, string>;
   restVersion: string;
@@ -46,6 +37,11 @@ export async function readView(linstor: Linstor): Promise<LinstorView> {
     linstor.restVersion(),
   ]);
   return { nodes, resources, pools, groups, definitions, snapshots, props, restVersion };
+}
+
+export async function readSatellites(linstor: Linstor): Promise<Satellites> {
+  const [nodes, resources, snapshots] = await Promise.all([linstor.nodes(), linstor.resources(), linstor.snapshots()]);
+  return { nodes, resources, snapshots };
 }
 
 type Groups = Pick<LinstorView, 'groups' | 'definitions'>;

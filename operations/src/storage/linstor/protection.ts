@@ -2,7 +2,7 @@ import type { LinstorDefinition, LinstorNode, LinstorPool, LinstorResource } fro
 import type { Symptom } from '../../cluster/check.js';
 import { counted } from '../../runtime/words.js';
 import { groupOf, inheritedProperty, wantedPlaces, type LinstorView } from './placement.js';
-import { findNamed, hasFlag, isAmongNames, isDiskful, isDrbd, isOpen, sameName } from './rules.js';
+import { findNamed, hasFlag, isAmongNames, isDiskful, isDrbd, isLeftover, isOpen, sameName } from './rules.js';
 import { isDamaged, snapshotName, WAY_OUT_OF_DAMAGE } from './snapshots.js';
 
 /* What protects the data besides its present replicas. LINSTOR reports none of this as a fault. */
@@ -14,7 +14,7 @@ const DEFAULT_GROUP = 'DfltRscGrp';
 
 /** Each problem lasts until someone repairs it. @param away nodes that are out of service. */
 export function missingProtection(view: LinstorView, away: readonly string[] = []): Symptom[] {
-  const present = view.nodes.filter(({ name }) => !isAmongNames(name, away));
+  const present = view.nodes.filter(({ name }) => !isAmongNames(name, away) && !isLeftover(view, name));
   return [
     ...view.pools.filter((pool) => isUnusable(pool) && findNamed(present, pool.node_name)).map(missingPool),
     ...view.definitions.flatMap((definition) => missingReplicas(view, definition)),

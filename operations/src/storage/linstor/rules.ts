@@ -1,5 +1,11 @@
 import { sumBy } from 'es-toolkit/math/sumBy';
-import type { LinstorLayer, LinstorNode, LinstorResource, LinstorVolume } from '../../clients/linstor/types.js';
+import type {
+  LinstorLayer,
+  LinstorNode,
+  LinstorResource,
+  LinstorSnapshot,
+  LinstorVolume,
+} from '../../clients/linstor/types.js';
 import { DEAD_MACHINE } from '../../runtime/findings/runbooks.js';
 
 /** LINSTOR's names are case-insensitive, and some of its properties have them in capitals. */
@@ -212,11 +218,27 @@ export function lastCopies(nodes: LinstorNode[], resources: LinstorResource[], n
     .map(({ name }) => name);
 }
 
-/** Satellites that are not online or have flags, each as text. Nodes in `except` are ignored. */
-export function nodeFaults(nodes: LinstorNode[], except: string | readonly string[]): string[] {
-  const away = [except].flat();
-  return nodes
-    .filter(({ name, type }) => !isAmongNames(name, away) && isSatelliteType(type))
+export interface Satellites {
+  nodes: LinstorNode[];
+  resources: LinstorResource[];
+  snapshots: LinstorSnapshot[];
+}
+
+/**
+ * Whether LINSTOR lists a satellite that is not online and has neither a resource nor a snapshot. No data depends on it. Piraeus
+ * leaves such satellites behind when it takes its pods off a node.
+ */
+export function isLeftover({ nodes, resources, snapshots }: Satellites, name: string): boolean {
+  const node = findNamed(nodes, name);
+  if (!node || !isSatelliteType(node.type) || node.connection_status === 'ONLINE') return false;
+  const held = [...resources, ...snapshots.flatMap((snapshot) => snapshot.snapshots ?? [])];
+  return !held.some(({ node_name: holder }) => sameName(holder, name));
+}
+
+/** Satellites that are not online or have flags, each as text. Leftovers and the nodes in `away` are ignored. */
+export function nodeFaults(view: Satellites, away: readonly string[] = []): string[] {
+  return view.nodes
+    .filter(({ name, type }) => !isAmongNames(name, away) && isSatelliteType(type) && !isLeftover(view, name))
     .flatMap((node) => {
       const flags = (node.flags ?? []).filter((flag) => LEAVING.includes(flag));
       const why = [...(node.connection_status === 'ONLINE' ? [] : [node.connection_status]), ...flags];

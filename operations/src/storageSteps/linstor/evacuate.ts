@@ -1,7 +1,14 @@
 import { answerText, type Linstor } from '../../clients/linstor/client.js';
 import { LINSTOR_CODES, type LinstorEntry, type LinstorNode } from '../../clients/linstor/types.js';
 import type { LinstorView } from '../../storage/linstor/placement.js';
-import { diskfulOn, findNamed, placeCounts, replicasToMove, sameName } from '../../storage/linstor/rules.js';
+import {
+  diskfulOn,
+  findNamed,
+  isLeftover,
+  placeCounts,
+  replicasToMove,
+  sameName,
+} from '../../storage/linstor/rules.js';
 import { copySnapshots, dropSnapshots } from './snapshots.js';
 import { guardedPools } from '../../runtime/contract/settings.js';
 import { PreconditionFailed } from '../../runtime/errors.js';
@@ -35,6 +42,8 @@ export async function evacuateNode(step: Step): Promise<void> {
   if (!linstor || !view) return;
   const node = findNamed(view.nodes, step.node.name);
   if (!node) return step.report('the node is not registered in LINSTOR, so it has no replicas to move');
+  if (step.node.satellite === false && isLeftover(view, node.name))
+    return step.report('its LINSTOR satellite is offline and holds nothing, so it has no replicas to move');
   refuseEvicted(node);
   if ((await keptSystems(step)).includes(LINSTOR)) {
     // The data disk outlives the VM, so LINSTOR only has to release its replicas.

@@ -1,6 +1,14 @@
 import { answerText, type Linstor } from '../../clients/linstor/client.js';
-import { readView, wantedPlaces } from '../../storage/linstor/placement.js';
-import { faults, hasFlag, leftToSync, nodeFaults, placeCounts, unsettled } from '../../storage/linstor/rules.js';
+import { readSatellites, readView, wantedPlaces } from '../../storage/linstor/placement.js';
+import {
+  faults,
+  hasFlag,
+  isLeftover,
+  leftToSync,
+  nodeFaults,
+  placeCounts,
+  unsettled,
+} from '../../storage/linstor/rules.js';
 import { listed, messageOf, PreconditionFailed } from '../../runtime/errors.js';
 import type { PollResult } from '../../runtime/time/waiting.js';
 import { StoppedWaiting, type Step } from '../../step/step.js';
@@ -18,6 +26,8 @@ import { replaceLostReplicas } from './lostNode.js';
 
 /** Milliseconds that a fault may last while nothing moves. After that LINSTOR will not repair it without help. */
 const FAULTY_AT_REST = 60_000;
+/** Milliseconds for a satellite without data to connect. Its node may no longer run one. */
+const EMPTY_SATELLITE_CONNECTS = 180_000;
 
 /** Waits until LINSTOR moves no data and reports no fault. @throws PreconditionFailed with what is left. */
 export async function waitUntilSettled(step: Step, linstor: Linstor, when: string): Promise<void> {
@@ -26,7 +36,8 @@ export async function waitUntilSettled(step: Step, linstor: Linstor, when: strin
   const members = await absentNodes(step);
   let restedAt: number | undefined;
   const look = async (): Promise<PollResult<void>> => {
-    const [resources, nodes] = await Promise.all([linstor.resources(), linstor.nodes()]);
+    const view = await readSatellites(linstor);
+    const { resources } = view;
     const moving = unsettled(resources, members);
     if (moving.length > 0) {
       restedAt = undefined;
@@ -35,7 +46,7 @@ export async function waitUntilSettled(step: Step, linstor: Linstor, when: strin
       const left = { moving: moving.length, ...leftToSync(resources) };
       return { waiting: `LINSTOR still moves ${listed(names, 3)}`, left };
     }
-    const wrong = [...faults(resources, members), ...nodeFaults(nodes, away)];
+    const wrong = [...faults(resources, members), ...nodeFaults(view, away)];
     if (wrong.length === 0) return { done: undefined };
     restedAt ??= clock.elapsed();
     if (clock.elapsed() - restedAt >= FAULTY_AT_REST)
@@ -57,7 +68,11 @@ export async function rejoinLinstor(step: Step, pendingRestore: boolean): Promis
   const progress = pendingRestore ? (await requireLease(step)).progress : undefined;
   const hasDroppedDisk = progress?.hadSatellite === true && step.node.satellite === false;
   if (hasDroppedDisk) await forgetUnlessOnline(step, linstor);
-  if (!(await waitForSatellite(step, linstor))) return { linstor: 'no satellite' };
+  if (!(await waitForSatellite(step, linstor))) {
+    // It would keep the flags of our evacuation. If its pod starts after all, Piraeus registers it again.
+    if (progress?.evacuated) await forgetUnlessOnline(step, linstor);
+    return { linstor: 'no satellite' };
+  }
   const node = await callController(step, reachTimeout(step), () => linstor.node(step.node.name));
   if (node) refuseEvicted(node);
   const flagged = node !== undefined && hasFlag(node, 'EVACUATE');
@@ -67,7 +82,7 @@ export async function rejoinLinstor(step: Step, pendingRestore: boolean): Promis
   if (flagged && progress.evacuated) await restoreNode(step, linstor);
   if (!hasDroppedDisk) await waitForPools(step, linstor);
   await openToReplicas(step, linstor, node);
-  if (progress.replicasLost) await replaceLostReplicas(step, linstor, progress.places);
+  await replaceLostReplicas(step, linstor, progress.places);
   await returnTieBreakers(step, linstor);
   if (progress.keeps?.includes(LINSTOR)) {
     await assertReplicaCounts(step, linstor, progress.places);
@@ -97,13 +112,16 @@ async function forgetUnlessOnline(step: Step, linstor: Linstor): Promise<void> {
 
 /** @returns false for a node that has no satellite and needs none. */
 async function waitForSatellite(step: Step, linstor: Linstor): Promise<boolean> {
-  const { node, settings } = step;
+  const { node, settings, ctx } = step;
+  const began = ctx.clock.elapsed();
   const look = async (): Promise<PollResult<boolean>> => {
     const found = await linstor.node(node.name);
     if (!found) return node.satellite === false ? { done: false } : { waiting: 'its satellite is not registered yet' };
     if (found.connection_status === 'ONLINE') return { done: true };
+    const isUnneeded = node.satellite === false && isLeftover(await readSatellites(linstor), node.name);
+    if (isUnneeded && ctx.clock.elapsed() - began >= EMPTY_SATELLITE_CONNECTS) return { done: false };
     // An evicted satellite stays offline until an operator restores it.
-    refuseEvicted(found);
+    if (!isUnneeded) refuseEvicted(found);
     return { waiting: `its satellite is ${found.connection_status}` };
   };
   const timeout = settings.linstorSettleTimeout;
@@ -161,6 +179,9 @@ async function assertReplicaCounts(step: Step, linstor: Linstor, before: Record<
     const wanted = Math.min(count, wantedPlaces(view, name) ?? count);
     return (now[name] ?? 0) < wanted ? [`${name} has ${now[name] ?? 0} of ${counted(wanted, 'replica')}`] : [];
   });
-  if (lost.length > 0)
-    throw new PreconditionFailed({ message: `LINSTOR has fewer replicas than before: ${listed(lost)}.` });
+  if (lost.length === 0) return;
+  const fix =
+    'free space in a pool or add a node. To see why LINSTOR places none: linstor resource create --auto-place +1 RESOURCE';
+  const message = `LINSTOR has fewer replicas than before: ${listed(lost)}.`;
+  throw new PreconditionFailed({ message, remedy: { fix } });
 }

@@ -19,7 +19,7 @@ export async function forgetLostNode(step: Step, linstor: Linstor, view: Linstor
   refuseBlockers(lostNodeFindings(view, name));
   const { length } = diskfulOn(view.resources, name);
   // A repeated step finds no replica, and must keep the counts of the first one.
-  if (length > 0) await recordProgress(step, { replicasLost: true, places: placeCounts(view.resources) });
+  if (length > 0) await recordProgress(step, { places: placeCounts(view.resources) });
   // LINSTOR refuses this while the satellite is online.
   const errors = errorsOf(await fenced(step, () => linstor.lose(name)));
   if (errors.length > 0)
@@ -28,8 +28,8 @@ export async function forgetLostNode(step: Step, linstor: Linstor, view: Linstor
 }
 
 /**
- * Gives each resource as many replicas as it had before `forgetLostNode`. Safe to repeat. The join compares the counts
- * afterwards.
+ * Gives each resource as many replicas as it had before the node left, however they were lost. Safe to repeat. The join
+ * compares the counts afterwards.
  */
 export async function replaceLostReplicas(step: Step, linstor: Linstor, before: Record<string, number>): Promise<void> {
   const view = await callController(step, reachTimeout(step), () => readView(linstor));

@@ -131,6 +131,21 @@ describe('LINSTOR faults (like `linstor resource list --faulty`)', () => {
       { name: 'd', type: 'CONTROLLER', connection_status: 'OFFLINE' },
       { name: 'e', type: 'SATELLITE', connection_status: 'OFFLINE' },
     ];
-    assert.deepEqual(nodeFaults(nodes, 'E'), ['satellite b: FULL_SYNC_FAILED', 'satellite c: DELETE, EVICTED']);
+    const resources = ['b', 'e'].map((node_name) => replica({ node_name }));
+    assert.deepEqual(nodeFaults({ nodes, resources, snapshots: [] }, ['E']), [
+      'satellite b: FULL_SYNC_FAILED',
+      'satellite c: DELETE, EVICTED',
+    ]);
+  });
+
+  it('ignores a satellite that is not ONLINE and holds nothing, also an evicted one, but not one with a snapshot', () => {
+    const nodes = ['a', 'b'].map((name) => ({
+      name,
+      type: 'SATELLITE',
+      connection_status: 'EVICTED',
+      flags: ['EVICTED'],
+    }));
+    const snapshots = [{ name: 'nightly', resource_name: 'pvc-1', snapshots: [{ node_name: 'B' }] }];
+    assert.match(nodeFaults({ nodes, resources: [], snapshots }).join('\n'), /^satellite b: [^\n]*$/);
   });
 });

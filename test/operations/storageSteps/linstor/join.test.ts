@@ -102,10 +102,49 @@ describe('LINSTOR after a replacement', () => {
     assert.ok(world.clock.now() - start < 120_000);
   });
 
-  it('fails if a replica was lost', async () => {
-    await evacuate();
+  function loseReplica(): void {
     world.linstor.list = world.linstor.list.filter(({ name, node_name }) => name !== 'pvc-1' || node_name !== 'w3');
-    await expectStepError(rejoin(), /pvc-1 has 1 of 2 replicas/);
+  }
+
+  it('replaces a replica that was lost during the evacuation', async () => {
+    await evacuate();
+    loseReplica();
+    assert.deepEqual(await rejoin(), { linstor: 'restored' });
+    assert.equal(world.linstor.list.filter(({ name }) => name === 'pvc-1').length, 2);
+  });
+
+  it('replaces it with a lease of an earlier release, and drops its note about lost replicas', async () => {
+    await evacuate();
+    world.lease()!.metadata.annotations['prox-ops.io/replicas-lost'] = 'true';
+    loseReplica();
+    assert.deepEqual(await rejoin(), { linstor: 'restored' });
+    assert.ok(asked().includes('place pvc-1 2 times'));
+    assert.equal(world.lease()?.metadata.annotations['prox-ops.io/replicas-lost'], undefined);
+  });
+
+  it('fails if LINSTOR has no place for a lost replica, and says how to make one', async () => {
+    await evacuate();
+    loseReplica();
+    world.linstor.autoplace = async () => [];
+    await expectStepError(rejoin(), /pvc-1 has 1 of 2 replicas/, /linstor resource create/);
+  });
+
+  describe('with an offline satellite that holds nothing', () => {
+    it('evacuates and restores another node', async () => {
+      world.linstor.satellite('c1', 'OFFLINE');
+      await evacuate();
+      assert.deepEqual(await rejoin(), { linstor: 'restored' });
+    });
+
+    it('lets the node of that satellite leave and return, also if LINSTOR has evicted it', async () => {
+      world = new World();
+      w1 = new NodeSteps(world);
+      await world.opened('c1', w1.run);
+      world.linstor.satellite('c1', 'OFFLINE').flags = ['EVICTED'];
+      await world.clock.run(leave('evacuation', world.inputs('c1'), w1.run.ctx, w1.run.deps));
+      assert.deepEqual(await rejoin('c1'), { linstor: 'no satellite' });
+      assert.deepEqual(asked(), []);
+    });
   });
 
   it('only waits for the satellite if the node never left', async () => {

@@ -11,6 +11,7 @@ describe('preflight of a rollout: what to do about LINSTOR', () => {
     const world = cluster();
     world.linstor.replica('pvc-1', 'w3', 1, { flags: ['INACTIVE'] });
     assert.match((await remedies(world)).join('\n'), /^Wait .*linstor resource list --faulty\)\.$/);
+    world.linstor.replica('pvc-1', 'w2');
     world.linstor.find('w2').connection_status = 'OFFLINE';
     assert.match(
       (await remedies(world)).join('\n'),

@@ -1,6 +1,6 @@
 import { type Mismatch, mismatchText } from '@prox-ops/operations/runtime/errors';
 import { counted } from '@prox-ops/operations/runtime/words';
-import { withoutSecret } from './values/secretShapes';
+import { withoutSecret } from '@prox-ops/operations/runtime/secretShapes';
 
 /** One problem in a stack file, or a warning about a valid one. */
 export class Problem implements Mismatch {

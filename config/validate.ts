@@ -14,7 +14,7 @@ import { withProposals } from './rules/proposals';
 import { withAnswerToValue } from './rules/wishes';
 import { RULES } from './rules/index';
 import { stackShape, STACK_KEYS, type NodeConfig, type StackConfig } from './schema';
-import { secretShape } from './values/secretShapes';
+import { secretShape } from '@prox-ops/operations/runtime/secretShapes';
 import { metalNodeShape, nodeShape } from './shapes/nodes';
 import { dnsLabel } from './shapes/scalars';
 

@@ -3,10 +3,6 @@ export class ToolsError extends Error {
   override readonly name = 'ToolsError';
 }
 
-export function lastLines(text: string, count: number): string {
-  return text.trimEnd().split('\n').slice(-count).join('\n');
-}
-
 /** The message of an error and its cause. Node's fetch only reports "fetch failed" and puts the reason in the cause. */
 export function messageWithCause(error: unknown): string {
   if (!(error instanceof Error)) return String(error);

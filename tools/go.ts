@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { lastLines, messageWithCause, ToolsError } from './errors';
+import { messageWithCause, ToolsError } from './errors';
 import { defaultCacheDirectory } from './locations';
 import { ownGoProgram, PINNED_GO } from './ownGo';
 import { runProgram } from './process';
@@ -77,9 +77,8 @@ export async function goBuild({ program }: GoInstallation, spec: GoProgram, outp
       `${spec.name}: the disk is full. The first build of all tools needs about 8 GB in Go's ` +
         `caches (go env GOCACHE GOMODCACHE) and 1 GB in the folder of ${output}. Free some space and try again`,
     );
-  throw new ToolsError(
-    `${spec.name}: the build failed (go ${args.join(' ')}, in ${moduleDir}):\n${lastLines(stderr, 20)}`,
-  );
+  const reason = stderr.replaceAll(/^go: downloading .*\n/gm, '').trimEnd();
+  throw new ToolsError(`${spec.name}: the build failed (go ${args.join(' ')}, in ${moduleDir}):\n${reason}`);
 }
 
 function buildFlags({ ldflags }: GoRecipe): string[] {

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Downloader } from './download';
-import { lastLines, messageWithCause, ToolsError } from './errors';
+import { messageWithCause, ToolsError } from './errors';
 import { withLock } from './lock';
 import { runProgram } from './process';
 import type { Download } from './spec';
@@ -80,6 +80,6 @@ async function outputOf(program: string, args: string[], variables: NodeJS.Proce
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     throw isMissing ? new ToolsError(`${program} is not installed`) : error;
   });
-  if (code !== 0) throw new ToolsError(`${program} ${args[0]} failed: ${lastLines(stderr, 3)}`);
+  if (code !== 0) throw new ToolsError(`${program} ${args[0]} failed: ${stderr.trim()}`);
   return stdout.trim();
 }

@@ -5,7 +5,7 @@ import { keysOf, partOf, unitOf } from '../reading/shapeParts';
 import type { ValueUnit } from '../reading/typed';
 import { valueAt } from '../reading/values';
 import { stackShape } from '../schema';
-import { withoutSecret } from '../values/secretShapes';
+import { withoutSecret } from '@prox-ops/operations/runtime/secretShapes';
 import { answerToKey } from './wishes';
 
 const TYPES: Record<string, string> = {

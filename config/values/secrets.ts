@@ -5,7 +5,7 @@ import { formOf } from '@prox-ops/operations/talosForm/olderForm';
 import { parseAllDocuments } from 'yaml';
 import { withoutPlaceholders } from './placeholders';
 import { isLiteral, isSecretPair } from './secretNames';
-import { secretShape } from './secretShapes';
+import { secretShape } from '@prox-ops/operations/runtime/secretShapes';
 
 /*
  * What a secret is. `config check` warns of what `findSecrets` can name. `config render`, a plan and `adopt` hide or encrypt

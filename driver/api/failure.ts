@@ -1,10 +1,8 @@
+import { toolError } from '@prox-ops/operations/runtime/processes/toolError';
 import { EXIT_CODES, ExitCode } from '../run/exit';
 import type { EndedCommand } from './commandProcess';
 import { ProxOpsError } from './error';
 import type { RunEvent } from '../run/results';
-
-/** Of a command that has crashed, or whose command line was refused. */
-const LAST_LINES = 20;
 
 /** Why a command has ended without its result. @param isAborted the script has asked it to stop. */
 export function failureOf(command: string, ended: EndedCommand, isAborted: boolean): ProxOpsError {
@@ -17,7 +15,7 @@ export function failureOf(command: string, ended: EndedCommand, isAborted: boole
   const exitCode = Object.values(ExitCode).find((known) => known === code && known !== ExitCode.ok) ?? ExitCode.error;
   const preflight = events.findLast((event) => event.type === 'preflight');
   const blockers = exitCode === ExitCode.blocked ? (preflight?.blockers as ProxOpsError['findings']) : [];
-  const said = [error?.message, endingText(events), stderr.slice(-LAST_LINES).join('\n')].find(Boolean);
+  const said = [error?.message, endingText(events), toolError(stderr.join('\n'))].find(Boolean);
   const message = said ?? `${command}() has ended with exit code ${code}: ${EXIT_CODES[exitCode]}.`;
   return new ProxOpsError(message, exitCode, error?.findings.length ? error.findings : blockers);
 }

@@ -6,7 +6,7 @@ import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { newParts, readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import semver from 'semver';
 import { withoutDecrypted } from '../../config/reading/sops';
-import { redactSecretShapes } from '../../config/values/secretShapes';
+import { redactSecretShapes } from '@prox-ops/operations/runtime/secretShapes';
 import type { StackState } from '../engine/state/state';
 import { Blocked } from '../run/exit';
 import { appliedConfiguration } from './machines/compare';

@@ -1,6 +1,6 @@
 import { parse } from 'yaml';
 import { pastedToken } from '../../config/values/secretKeys';
-import { redactSecretShapes } from '../../config/values/secretShapes';
+import { redactSecretShapes } from '@prox-ops/operations/runtime/secretShapes';
 import { secretForms, plainText } from './secretText';
 
 /** Shorter values are not redacted, because they could be common words. */

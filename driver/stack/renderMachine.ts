@@ -4,7 +4,7 @@ import { renderablePatches, validatablePart, withNewParts } from '../../config/m
 import { planCluster, type NodePlan } from '../../config/plan';
 import { withoutDecrypted } from '../../config/reading/sops';
 import type { StackConfig } from '../../config/schema';
-import { redactSecretShapes } from '../../config/values/secretShapes';
+import { redactSecretShapes } from '@prox-ops/operations/runtime/secretShapes';
 import { runProgram } from '../../tools/process';
 import { remembered } from '../run/remembered';
 

@@ -9,7 +9,7 @@ import { contentOf, pairOf, readYaml } from '../../config/reading/yaml';
 import { LOST_VALUE, misreadingsIn, yamlErrorText } from '../../config/reading/yamlProblems';
 import type { StackConfig } from '../../config/schema';
 import { SECRET_KEYS } from '../../config/values/secretKeys';
-import { withoutSecret } from '../../config/values/secretShapes';
+import { withoutSecret } from '@prox-ops/operations/runtime/secretShapes';
 import { inspectConfig, plainSecrets } from '../../config/validate';
 import { changedTexts, disputedValues, unreadableText, withCause } from './misreadings';
 

@@ -1,5 +1,6 @@
 import { uniqBy } from 'es-toolkit/array/uniqBy';
 import { onError } from '@prox-ops/operations/runtime/errors';
+import { toolErrorLine } from '@prox-ops/operations/runtime/processes/toolError';
 import { tracedLayers } from '../../config/machines/machinePatches';
 import type { OlderLayer } from '../../config/machines/olderLayers';
 import { ineffectiveValues } from '../../config/patches/ineffective';
@@ -103,12 +104,11 @@ function refusalsIn(stderr: string): string[] {
 }
 
 function oneLine(stderr: string): string {
-  return stderr
-    .replaceAll(/^(generating|WARNING).*|\d+ errors? occurred:|failed to generate config bundle: /gm, '')
-    .replaceAll(/error (parsing|patching|decoding) [^:]*: |line \d+: /g, '')
-    .replaceAll(/\s+/g, ' ')
-    .trim()
-    .slice(0, 400);
+  return toolErrorLine(
+    stderr
+      .replaceAll(/^(generating|WARNING).*|\d+ errors? occurred:|failed to generate config bundle: /gm, '')
+      .replaceAll(/error (parsing|patching|decoding) [^:]*: |line \d+: /g, ''),
+  );
 }
 
 function withHint(refusal: string): string {

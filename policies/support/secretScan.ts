@@ -1,4 +1,4 @@
-import { secretShape } from '../../config/values/secretShapes';
+import { secretShape } from '@prox-ops/operations/runtime/secretShapes';
 
 /** A regular expression for `TYPE.PATH` values that are no secrets, and the reason. */
 export interface AllowedPlaintext {

@@ -10,6 +10,7 @@ import { runningCommand } from '@prox-ops/operations/runtime/findings/remedy';
 import { splitData } from '@prox-ops/operations/step/stepError';
 import type { EngineEvent, Stack, UpOptions } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
+import { toolError } from '@prox-ops/operations/runtime/processes/toolError';
 import { settingsOfSteps } from '../access/access';
 import { memorySettings } from './cliEnvironment';
 import { plainFailure } from './engineFailure';
@@ -247,7 +248,7 @@ class FailureCollector {
   toError(cause: Error): UpdateError {
     const reported = this.messages.filter((message) => !/^(update|preview) failed$/i.test(message.trim()));
     const messages = [...new Set(plainFailure(reported, cause.message))];
-    const text = messages.length > 0 ? firstOf(messages) : lastLines(splitData(cause.message).message);
+    const text = messages.length > 0 ? firstOf(messages) : toolError(splitData(cause.message).message);
     return new UpdateError(text, this.urn, messages.length === 1 ? this.stopped : undefined);
   }
 }
@@ -265,10 +266,6 @@ function firstOf(messages: string[]): string {
   return [...messages.slice(0, SHOWN), ...(more > 0 ? [`... and ${more} more`] : [])].join('\n');
 }
 
-function lastLines(text: string): string {
-  return text.trim().split('\n').slice(-15).join('\n');
-}
-
 /** Runs an engine command that takes the stack's lock. When another run holds it, waits and tries once more. */
 async function withLock(stack: Stack, onReconciled: (what: string) => void, act: () => Promise<void>): Promise<void> {
   try {
@@ -283,7 +280,7 @@ async function withLock(stack: Stack, onReconciled: (what: string) => void, act:
 function refuseSimultaneousRun(error: unknown): never {
   if (!(error instanceof ConcurrentUpdateError)) throw error;
   throw new StoppedBeforeChange(
-    `Another run took the stack's lock at the same time.\n${lastLines(error.message)}`,
+    `Another run took the stack's lock at the same time.\n${toolError(error.message)}`,
     ExitCode.held,
   );
 }

@@ -1,5 +1,6 @@
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
 import { startProgram } from '@prox-ops/operations/runtime/processes/startProgram';
+import { toolError } from '@prox-ops/operations/runtime/processes/toolError';
 import { waitingFor } from '../../run/activity';
 import { CommandError } from '../../run/exit';
 import { cliEnvironment } from './cliEnvironment';
@@ -37,12 +38,5 @@ export async function runPulumi(
     },
   );
   if (code === 0) return stdout;
-  throw new CommandError(`pulumi ${args.slice(0, 2).join(' ')} failed:\n${errorIn(`${stdout}\n${stderr}`)}`);
-}
-
-/** The CLI's output from its first error on. Its last lines when there is none. */
-function errorIn(printed: string): string {
-  const lines = printed.trim().split('\n');
-  const first = lines.findIndex((line) => /\berror: /.test(line));
-  return (first < 0 ? lines.slice(-20) : lines.slice(first, first + 20)).join('\n');
+  throw new CommandError(`pulumi ${args.slice(0, 2).join(' ')} failed:\n${toolError(`${stdout}\n${stderr}`)}`);
 }

@@ -66,7 +66,7 @@ describe('ensureTools', () => {
       await assert.rejects(ensure([fakeTool(folder.path, 'a')]), /\noff 500MiB$/);
     });
 
-    it("reports a failed build with the compiler's last lines", async () => {
+    it("reports a failed build with the compiler's errors", async () => {
       const spec = fakeTool(folder.path, 'a', { source: 'package main\n\nfunc main() { undefinedThing() }\n' });
       await assert.rejects(ensure([spec]), { name: 'ToolsError', message: /a: the build failed[^]*undefinedThing/ });
       assert.deepEqual(summarize(events), ['will build a', 'building a', 'failed a']);

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { toolError } from '@prox-ops/operations/runtime/processes/toolError';
 import type { Project } from '../../../engine/project/project';
 import { CommandError } from '../../../run/exit';
 
@@ -19,7 +20,7 @@ async function gitWith(variables: NodeJS.ProcessEnv, cwd: string, args: string[]
   } catch (error) {
     // The message repeats the command.
     const { stderr, message } = error as Error & { stderr?: string };
-    throw new CommandError(`git ${args.join(' ')} has failed: ${(stderr || message).trim()}`);
+    throw new CommandError(`git ${args.join(' ')} has failed: ${toolError(stderr || message)}`);
   }
 }
 

@@ -1,17 +1,16 @@
 import { spawn, type SpawnOptions } from 'node:child_process';
-import { stripVTControlCharacters } from 'node:util';
 import { identityFrom } from '../../clients/identity.js';
 import { secretFile } from '../../clients/secretFile.js';
 import { firstAnswer } from '../../clients/session.js';
 import type { Environment } from '../../runtime/contract/runContext.js';
+import { toolErrorLine } from '../../runtime/processes/toolError.js';
 import { redactor } from '../../runtime/redact.js';
 import { fail, pass, skipped, type CheckContext, type CheckResult } from '../../cluster/check.js';
 
 /** Variables with the credentials of prox-ops. A command's output goes into logs and reports. */
 const WITHHELD = /^(PULUMI_|PROXMOX_|PROX_OPS_|AWS_|ACTIONS_|(GITHUB|GH)_TOKEN$)/;
-/** Characters of the output that are kept, and that a message shows. */
+/** Characters of the output that are kept in memory. */
 const KEPT = 65_536;
-const SHOWN = 200;
 
 /** Passes if the command exits with 0. @param node the one that is changed, if any. */
 export async function runCheckCommand(
@@ -33,10 +32,7 @@ export async function runCheckCommand(
       settings.healthCheckTimeout,
     );
     if (failure === undefined) return pass(expected);
-    const lines = redactor({ ...access, kubeconfig })(stripVTControlCharacters(output))
-      .trim()
-      .split(/[\r\n]+/);
-    const found = [failure, lines.at(-1)?.slice(0, SHOWN)].filter(Boolean).join(': ');
+    const found = [failure, toolErrorLine(redactor({ ...access, kubeconfig })(output))].filter(Boolean).join(': ');
     return fail(expected, found, `Its command has failed (${found}).`);
   } finally {
     file.remove();

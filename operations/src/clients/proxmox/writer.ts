@@ -1,4 +1,5 @@
 import type { Clock } from '../../runtime/contract/contract.js';
+import { toolError } from '../../runtime/processes/toolError.js';
 import { outwaitLock } from './locks.js';
 import { requestProxmox } from './request.js';
 
@@ -29,7 +30,7 @@ export class ProxmoxWriter {
       if (task.status !== 'running') {
         if (task.exitstatus === 'OK' || task.exitstatus?.startsWith('WARNINGS')) return;
         throw new Error(
-          `Proxmox ${method} ${path}: the task failed with ${task.exitstatus ?? 'no exit status'}${await this.endOfLog(at)}`,
+          `Proxmox ${method} ${path}: the task failed with ${task.exitstatus ?? 'no exit status'}${await this.reasonInLog(at)}`,
         );
       }
       if (this.clock.elapsed() > end)
@@ -43,10 +44,10 @@ export class ProxmoxWriter {
   }
 
   /** The exit status of a VM's start says only that QEMU has exited. The reason is in the lines before it. */
-  private async endOfLog(task: string): Promise<string> {
+  private async reasonInLog(task: string): Promise<string> {
     const rows = await this.call<{ t: string }[]>('GET', `${task}/log?limit=5000`).catch(() => []);
     const lines = rows.map(({ t }) => t).filter((line) => line !== '' && !line.startsWith('TASK '));
-    return lines.length === 0 ? '' : `. Its log ends with: ${lines.slice(-3).join('; ')}`;
+    return lines.length === 0 ? '' : `. Its log says: ${toolError(lines.join('\n')).replaceAll('\n', '; ')}`;
   }
 
   /**

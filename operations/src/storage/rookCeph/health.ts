@@ -1,5 +1,7 @@
 import { namespacedName, type ObjectWithConditions } from '../../clients/kubernetesObjects.js';
 import { isServing } from '../../clients/podLife.js';
+import { isCephProblem } from '../../clients/proxmox/ceph.js';
+import { toolErrorLine } from '../../runtime/processes/toolError.js';
 import type { RemainingWork } from '../../runtime/time/waiting.js';
 import type { NodesAndPods } from '../../workloads/objects.js';
 import { endsByItself, isAcceptable, isHarmless, meaningOf, type ReportedCode, stopsClients } from '../cephCodes.js';
@@ -22,6 +24,7 @@ export function reportedCodes(ceph: ObjectWithConditions): ReportedCode[] {
   const health = cephHealth(ceph);
   return Object.entries(ceph.status?.ceph?.details ?? {})
     .filter(([code]) => code !== NO_ANSWER)
+    .filter(isCephProblem)
     .map(([code, { message = '', severity = health }]) => {
       const isError = severity === 'HEALTH_ERR';
       return { code, message, isError, isMuted: health === 'HEALTH_OK' || (isError && health === 'HEALTH_WARN') };
@@ -33,7 +36,8 @@ export function unexplainedHealth(ceph: ObjectWithConditions): string | undefine
   const [health, codes] = [cephHealth(ceph), reportedCodes(ceph)];
   const isExplained = health === 'HEALTH_WARN' ? codes.length > 0 : codes.some(({ isError }) => isError);
   if (health === 'HEALTH_OK' || isExplained) return undefined;
-  return [health, ...(ceph.status?.ceph?.details?.[NO_ANSWER]?.message?.split('\n', 1) ?? [])].join(', ');
+  const error = ceph.status?.ceph?.details?.[NO_ANSWER]?.message;
+  return error === undefined ? health : `${health}, ${toolErrorLine(error)}`;
 }
 
 export const FIND_OUT_WHY = "look for the cause in ceph status, and in the log of Rook's operator";

@@ -32,6 +32,7 @@ import { planPorts } from './ports';
 import { hasProxmox } from '../../config/nodes/metal';
 import { proxmoxOf } from '../engine/access/clients';
 import { type ReadConfigurations, readingOnce } from './readOnce';
+import { newRound } from '@prox-ops/operations/cluster/check';
 
 const { blocker, warning } = findingsAbout('lock');
 
@@ -127,11 +128,14 @@ export async function readClusterSnapshot(
 ): Promise<RolloutContext['snapshot']> {
   try {
     const access = await clusterAccess(stack, config);
-    const snapshot = await readCluster(
-      { ...access, controlPlanes },
-      settingsOfSteps(stack, config),
-      clusterPorts(stack),
-    );
+    const [{ deps, clock }, all] = [clusterPorts(stack), { ...access, controlPlanes }];
+    const round = newRound({
+      session: await deps.connect(all, clock),
+      access: all,
+      settings: settingsOfSteps(stack, config),
+      clock,
+    });
+    const snapshot = await readCluster(round, deps.env);
     const saved = savedEtcd(stack, config);
     if (saved === undefined || 'value' in snapshot.kubernetes)
       return await withBootProblems(

@@ -19,6 +19,7 @@ import { clusterPorts } from '../../engine/access/ports';
 import { type Verification, diagnosedReport, withoutApi } from '../../features/verify/diagnosed';
 import { stackConfig } from '../../stack/stackFile';
 import { checksJson } from '../../show/json';
+import { ClusterView } from '@prox-ops/operations/cluster/view';
 
 /** `prox-ops verify`: compares the cluster with the stack file and shows the source of each failure. Changes nothing. */
 export async function verifyCommand(options: CommonOptions): Promise<ExitCode> {
@@ -49,7 +50,7 @@ export async function verificationOf(
   if (unchecked) return unchecked;
   const report = diagnosedReport(await runVerification(context, checks), diagnosis.causes);
   const [snapshot, state] = await Promise.all([
-    takeClusterSnapshot(session, context.settings, access.controlPlanes, clock.now()),
+    takeClusterSnapshot(new ClusterView(session, access.controlPlanes), context.settings, clock.now()),
     readState(stack),
   ]);
   return { ...report, warnings: await verifyHosts({ stack, config, state, snapshot, machines: diagnosis }) };

@@ -349,6 +349,21 @@ function exported(stack: ReadableStack): Promise<Deployment> {
   return read;
 }
 
+const revisions = new WeakMap<ReadableStack, number>();
+
+/** Changes whenever this process may have changed the state, or has waited for another one that may have. */
+export function stateRevision(stack: ReadableStack): number {
+  return revisions.get(stack) ?? 0;
+}
+
+/** Awaits what may change the state. No read that has begun before its end is used afterwards, also if it fails. */
+export function outdatingReads<T>(stack: ReadableStack, change: Promise<T>): Promise<T> {
+  return change.finally(() => {
+    revisions.set(stack, stateRevision(stack) + 1);
+    reading.delete(stack);
+  });
+}
+
 /** Outputs of the program that hold credentials. */
 export const CREDENTIALS = ['kubeconfig', 'talosconfig'];
 

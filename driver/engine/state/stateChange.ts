@@ -10,6 +10,7 @@ import { storeInFiles } from '../stores/inFiles';
 import type { StateEdit, ChangeOfEntries, StateEditOptions, StateStore } from '../stores/store';
 import { exportWithCli } from './unreadableState';
 import { clusterPart, isUsersEntry, pendingIn, withUsersEntries, withUsersPart } from './usersEntries';
+import { outdatingReads } from './state';
 
 export type { StateEditOptions };
 
@@ -55,8 +56,13 @@ export async function setInState(stack: Stack, options: StateEditOptions, change
 async function freeStore(stack: Stack, options: StateEditOptions): Promise<StateStore> {
   await waitForStackLock(stack, options.report, options.signal);
   const locks = await backendPorts(stack).lockStore(stack);
-  if (locks) return storeInFiles(stack, locks);
-  return (await import('../stores/throughCli.js')).storeThroughCli(stack, options);
+  const store = locks
+    ? storeInFiles(stack, locks)
+    : (await import('../stores/throughCli.js')).storeThroughCli(stack, options);
+  return {
+    edit: (change) => outdatingReads(stack, store.edit(change)),
+    editEntries: (change) => outdatingReads(stack, store.editEntries(change)),
+  };
 }
 
 /** The whole state as it is now. Contains secrets in plain text. @throws CommandError. */

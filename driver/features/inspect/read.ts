@@ -8,13 +8,13 @@ import { readCluster } from '@prox-ops/operations/preflight/findProblems';
 import type { KubernetesState, ClusterSnapshot } from '@prox-ops/operations/preflight/snapshot';
 import type { Clock, ClusterAccess, Settings } from '@prox-ops/operations/runtime/contract/contract';
 import { DEFAULT_SETTINGS } from '@prox-ops/operations/runtime/contract/settings';
-import { realDeps } from '@prox-ops/operations/step/step';
 import { pinnedToolImage } from '../../../tools/pins';
 import { CommandError } from '../../run/exit';
 import { Findings } from '../adopt/findings';
 import { CONTROLLER, readLinstor } from '../adopt/liveLinstor';
 import { mostCommon } from '../adopt/properties';
 import { readOnly, type DeniedAccess } from './readOnly';
+import { newRound } from '@prox-ops/operations/cluster/check';
 
 export type Clients = Pick<Session, 'kubernetes' | 'talos' | 'apiServers'>;
 
@@ -93,8 +93,7 @@ export async function readLiveCluster(clients: Clients, clock: Clock): Promise<L
     ...{ clusterName: '', kubeconfig: '', talosconfig: '', proxmoxEndpoint: '', proxmoxToken: '' },
     controlPlanes: controlPlanesOf(nodes),
   };
-  const deps = { ...realDeps, connect: () => Promise.resolve(session), env: {} };
-  const snapshot = await readCluster(access, settings, { clock, deps });
+  const snapshot = await readCluster(newRound({ session, access, settings, clock }), {});
   const basic = [...refused.kinds].filter((kind) => BASIC.test(kind));
   if (basic.length > 0) throw mayNotList(basic);
   if ('trouble' in snapshot.kubernetes)

@@ -64,9 +64,19 @@ export class ClusterView {
     return { nodes, pods, claims, volumes };
   }
 
-  /** Undefined if an API server is ready. It answers within seconds, while a list would be retried for 40. */
-  apiTrouble(): Promise<UnreadFact | undefined> {
-    return this.once(readApiTrouble, this.session.apiServers, this.controlPlanes);
+  /**
+   * Undefined if an API server is ready. It answers within seconds, while a list would be retried for 40.
+   * @param controlPlanes the addresses that are tried if the cluster's endpoint is not ready.
+   */
+  async apiTrouble(controlPlanes = this.controlPlanes): Promise<UnreadFact | undefined> {
+    const { apiServers } = this.session;
+    const trouble = await this.once(whyNotReady, apiServers);
+    if (trouble === undefined) return undefined;
+    const [isRefused, ...each] = await Promise.all([
+      apiServers.refuses?.(),
+      ...controlPlanes.map((address) => this.once(whyNotReady, apiServers, address)),
+    ]);
+    return each.includes(undefined) ? undefined : { trouble, ...(isRefused === true && { status: 401 }) };
   }
 
   etcd(): Promise<EtcdView> {
@@ -99,12 +109,6 @@ function readSite(proxmox: Session['proxmox']): Promise<ProxmoxSite> {
   return proxmox.site();
 }
 
-async function readApiTrouble(apiServers: ApiServers, controlPlanes: string[]): Promise<UnreadFact | undefined> {
-  const trouble = await apiServers.notReady();
-  if (trouble === undefined) return undefined;
-  const [isRefused, ...each] = await Promise.all([
-    apiServers.refuses?.(),
-    ...controlPlanes.map((address) => apiServers.notReady(address)),
-  ]);
-  return each.includes(undefined) ? undefined : { trouble, ...(isRefused === true && { status: 401 }) };
+function whyNotReady(apiServers: ApiServers, address?: string): Promise<string | undefined> {
+  return apiServers.notReady(address);
 }

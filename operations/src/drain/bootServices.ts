@@ -1,4 +1,4 @@
-import type { Node, Pod } from '../clients/kubernetesObjects.js';
+import type { Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import { readExposed } from '../clients/services.js';
 import { judgePod } from '../workloads/podFilters.js';
@@ -14,12 +14,14 @@ import {
 import { refuseBlockers } from '../runtime/findings/finding.js';
 import { predictDrain } from '../preflight/rules/pods/pods.js';
 import { Scene } from '../scheduler/scene.js';
-import { takeClusterSnapshot } from '../preflight/snapshot.js';
+import { readKubernetesState } from '../preflight/snapshot.js';
 import { listed, PreconditionFailed } from '../runtime/errors.js';
 import type { PollResult } from '../runtime/time/waiting.js';
 import { batchOf } from '../step/batch.js';
 import { expectWithin, type Step } from '../step/step.js';
 import type { BootNeed } from '../runtime/contract/contract.js';
+import { ClusterView } from '../cluster/view.js';
+import { tryRead } from '../runtime/read.js';
 
 /** Milliseconds. */
 const LOOK_EVERY = 5_000;
@@ -31,10 +33,11 @@ interface OwnNeed {
 
 /** Before the drain. @throws PreconditionFailed if the node's next boot needs a server that cannot run without it. */
 export async function refuseUnbootable(step: Step): Promise<void> {
-  const { session, settings, inputs, ctx, node } = step;
-  const needs = (await servedByCluster(step)).map(({ need }) => need);
+  const { settings, node } = step;
+  const view = ClusterView.of(step);
+  const needs = (await servedByCluster(step, view)).map(({ need }) => need);
   if (needs.length === 0) return;
-  const { kubernetes } = await takeClusterSnapshot(session, settings, inputs.access.controlPlanes, ctx.clock.now());
+  const kubernetes = await tryRead(() => readKubernetesState(view, settings));
   if ('trouble' in kubernetes)
     throw new PreconditionFailed({ message: `The Kubernetes API did not answer (${kubernetes.trouble}).` });
   const state = kubernetes.value;
@@ -54,7 +57,9 @@ export async function waitForBootServices(step: Step): Promise<void> {
   };
   let missing: BootNeed[] = [];
   const look = async (): Promise<PollResult<void>> => {
-    const down = (await servedByCluster(step)).filter(({ servers }) => !hasAnsweringServer(servers, away, runs));
+    const down = (await servedByCluster(step, ClusterView.of(step))).filter(
+      ({ servers }) => !hasAnsweringServer(servers, away, runs),
+    );
     missing = down.map(({ need }) => need);
     const texts = down.flatMap(({ need, servers }) =>
       servers.map(({ name }) => `the ${NEED_WORDS[need.what]} ${name} is not Ready on another node`),
@@ -72,14 +77,14 @@ export async function waitForBootServices(step: Step): Promise<void> {
 }
 
 /** The needs of the node's next boot that have no server outside the cluster. */
-async function servedByCluster({ node, settings, ctx, session: { kubernetes } }: Step): Promise<OwnNeed[]> {
+async function servedByCluster({ node, settings, ctx }: Step, view: ClusterView): Promise<OwnNeed[]> {
   // Only the plan knows whether a machine that keeps its disk needs other images.
   const needs = bootNeedsOf(node.name, settings, ctx.keepsVm === true).filter(({ hasFallback }) => !hasFallback);
   if (needs.length === 0 || ctx.keepsRunning) return [];
-  const [nodes = [], pods = [], exposed] = await Promise.all([
-    kubernetes.list<Node>('/api/v1/nodes'),
-    kubernetes.list<Pod>('/api/v1/pods'),
-    readExposed(kubernetes),
+  const [nodes, pods, exposed] = await Promise.all([
+    view.nodes(),
+    view.pods(),
+    view.once(readExposed, view.session.kubernetes),
   ]);
   return needs.flatMap((need) => {
     const servers = ownServers(need, { nodes, pods, exposed });

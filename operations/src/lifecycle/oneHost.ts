@@ -8,6 +8,7 @@ import type { Step } from '../step/step.js';
 import { stepKeepsDisk } from '../storageSteps/stepFate.js';
 import { storageNow } from '../storageSteps/stepStorage.js';
 import { readNodeHosts } from '../vm/nodeHosts.js';
+import { ClusterView } from '../cluster/view.js';
 
 /**
  * Only for a direct `pulumi up`. A run has judged all its changes together, and two nodes that swap their hosts share one in
@@ -19,7 +20,7 @@ export async function refuseCopiesOnOneHost(step: Step): Promise<void> {
   if (!runnerOf(step).isDirect) return;
   const volumes = (await storageNow(step)).systems.flatMap((system) => system.volumes?.() ?? []);
   if (!volumes.some(({ copies }) => copies.length > 1 && copies.some((copy) => copy.node === node.name))) return;
-  const snapshot = await takeClusterSnapshot(session, settings, inputs.access.controlPlanes, ctx.clock.now());
+  const snapshot = await takeClusterSnapshot(ClusterView.of(step), settings, ctx.clock.now());
   if ('trouble' in snapshot.kubernetes)
     throw new PreconditionFailed({
       message: `The copies of volumes could not be read: ${snapshot.kubernetes.trouble}`,

@@ -3,12 +3,10 @@ import { ownChecks } from '../checks/own/ownChecks.js';
 import { runChecks } from '../checks/runner.js';
 import type { Diagnosed } from '../diagnosis/cause.js';
 import { proxmoxCause } from '../diagnosis/causes.js';
-import type { ClusterAccess } from '../runtime/contract/contract.js';
 import type { Finding } from '../runtime/findings/finding.js';
 import { realProcesses, type Processes } from '../runtime/processes/processes.js';
 import { valueOf } from '../runtime/read.js';
 import { Scene } from '../scheduler/scene.js';
-import { realPorts } from '../step/step.js';
 import type { ReplicasToMove } from '../storage/backend.js';
 import { leavesService, waitsForCluster } from './action.js';
 import { causesIn, gatedChanges } from './causes.js';
@@ -21,6 +19,7 @@ import { requestFor, type PreflightRule, type RuleResult } from './rule.js';
 import { CLUSTER_RULES, type ClusterInput, PROXMOX_RULES } from './rules/rules.js';
 import { listsOf, type NoCluster, takeClusterSnapshot, withGoneMachines, type ClusterSnapshot } from './snapshot.js';
 import { decideFindings, type StateFacts } from './stages.js';
+import type { CheckRound } from '../cluster/check.js';
 
 export interface Preflight {
   /** Blockers first. */
@@ -31,19 +30,15 @@ export interface Preflight {
   storage: Record<string, NodeStorage[]>;
 }
 
-/** Reads the cluster once. @throws only if a client cannot be created. */
-export async function readCluster(
-  access: ClusterAccess,
-  settings: PreflightRequest['settings'],
-  { clock, deps } = realPorts,
-): Promise<ClusterSnapshot> {
-  const session = await deps.connect(access, clock);
+/** The snapshot of a view, with the checks that run before a drain. Never throws. @param env of this process. */
+export async function readCluster(round: CheckRound, env: NodeJS.ProcessEnv): Promise<ClusterSnapshot> {
+  const { view, settings, clock } = round;
   const [own, snapshot, health] = await Promise.all([
-    runChecks({ session, settings, access, clock }, ownChecks(settings)),
-    takeClusterSnapshot(session, settings, access.controlPlanes, clock.now()),
-    healthBeforeDrain({ session, settings, access, clock }),
+    runChecks(round, ownChecks(settings), {}, view),
+    takeClusterSnapshot(view, settings, clock.now()),
+    healthBeforeDrain(round, view),
   ]);
-  return { ...snapshot, ownChecks: own, health, temporaryHost: temporaryHost(deps.env) };
+  return { ...snapshot, ownChecks: own, health, temporaryHost: temporaryHost(env) };
 }
 
 /**

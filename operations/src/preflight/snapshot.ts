@@ -1,16 +1,13 @@
 import { apiServerProblems } from '../cluster/apiServers.js';
 import type { Symptom } from '../cluster/check.js';
-import { readEtcd, type EtcdView } from '../cluster/etcdView.js';
+import type { EtcdView } from '../cluster/etcdView.js';
 import { readView, type LinstorView } from '../storage/linstor/placement.js';
 import type { HealthReport } from '../checks/runner.js';
 import { readLeaseRecord, type RolloutLease } from '../lease/leaseRecord.js';
 import type {
-  Volume,
   StorageClass,
   CsiNode,
-  VolumeClaim,
   Budget,
-  Pod,
   Node,
   KubeObject,
   VolumeAttachment,
@@ -37,6 +34,7 @@ import { type OtherUpgrader, readOtherUpgraders } from './rules/versions/otherUp
 import { countRemovedKinds, type RemovedKinds } from './rules/versions/removed.js';
 import type { SceneObjects } from '../scheduler/scene.js';
 import { withRetry } from '../node/unlessDown.js';
+import type { ClusterView } from '../cluster/view.js';
 
 export interface KubernetesState extends SceneObjects {
   budgets: Budget[];
@@ -94,27 +92,20 @@ export function listsOf({ kubernetes, etcd, proxmox, apiServers }: ClusterSnapsh
   return { kubernetes: nodes, lease: valueOf(kubernetes)?.lease, etcd, proxmox, apiServers };
 }
 
+type SnapshotSettings = Pick<Settings, 'leaseNamespace' | 'linstorGuardEnabled' | 'rawVolumeOnSystemDisk'>;
+
 /** Only reads, and never throws: an error becomes part of the snapshot. */
 export async function takeClusterSnapshot(
-  session: Session,
-  settings: Pick<Settings, 'leaseNamespace' | 'linstorGuardEnabled' | 'rawVolumeOnSystemDisk'>,
-  controlPlanes: string[],
+  view: ClusterView,
+  settings: SnapshotSettings,
   now: number,
 ): Promise<ClusterSnapshot> {
-  const { linstor } = session;
-  const view = linstor && settings.linstorGuardEnabled ? tryRead(() => readView(linstor)) : undefined;
-  const source: StorageSource = {
-    kubernetes: session.kubernetes,
-    linstor: async () => {
-      if (!view) return settings.linstorGuardEnabled ? 'unconfigured' : 'ignored';
-      return valueOf(await view) ?? 'ignored';
-    },
-  };
+  const { session } = view;
   const [kubernetes, etcd, proxmox, storage] = await Promise.all([
-    tryRead(() => readKubernetes(source, settings.leaseNamespace)),
-    tryRead(() => readEtcd(session.talos, controlPlanes)),
-    tryRead(() => session.proxmox.site()),
-    view,
+    tryRead(() => readKubernetesState(view, settings)),
+    tryRead(() => view.etcd()),
+    tryRead(() => view.site()),
+    guardedLinstor(view, settings),
   ]);
   const disks = 'value' in kubernetes && (await readDataDisks(session.talos, kubernetes.value, settings));
   const apiServers = 'value' in etcd ? await apiServerProblems(session.apiServers, etcd.value).catch(() => []) : [];
@@ -178,30 +169,35 @@ export async function withBootProblems(snapshot: ClusterSnapshot, talos: BootRea
   return { ...snapshot, atBoot };
 }
 
-async function readKubernetes(source: StorageSource, leaseNamespace: string): Promise<KubernetesState> {
-  const { kubernetes } = source;
-  const [nodes, pods, namespaces, claims, volumes, classes, csiNodes, budgets, removedKinds, lease] = await Promise.all(
-    [
-      kubernetes.list<Node>('/api/v1/nodes'),
-      kubernetes.list<Pod>('/api/v1/pods'),
-      kubernetes.list<KubeObject>('/api/v1/namespaces'),
-      kubernetes.list<VolumeClaim>('/api/v1/persistentvolumeclaims'),
-      kubernetes.list<Volume>('/api/v1/persistentvolumes'),
-      kubernetes.list<StorageClass>('/apis/storage.k8s.io/v1/storageclasses'),
-      kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
-      kubernetes.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),
-      countRemovedKinds(kubernetes),
-      readLeaseRecord(kubernetes, leaseNamespace),
-    ],
-  );
-  const cluster = { nodes: nodes ?? [], pods: pods ?? [], claims: claims ?? [], volumes: volumes ?? [] };
+/** Undefined if the cluster has no LINSTOR, or its guard is disabled. */
+async function guardedLinstor(view: ClusterView, settings: SnapshotSettings): Promise<Read<LinstorView> | undefined> {
+  const { linstor } = view.session;
+  return linstor && settings.linstorGuardEnabled ? tryRead(() => view.once(readView, linstor)) : undefined;
+}
+
+/** @throws if the Kubernetes API does not answer. */
+export async function readKubernetesState(view: ClusterView, settings: SnapshotSettings): Promise<KubernetesState> {
+  const { kubernetes } = view.session;
+  const linstor: StorageSource['linstor'] = async () => {
+    const found = await guardedLinstor(view, settings);
+    return !found && settings.linstorGuardEnabled ? 'unconfigured' : (valueOf(found) ?? 'ignored');
+  };
+  const [cluster, namespaces = [], classes = [], csiNodes = [], budgets = [], removedKinds, lease] = await Promise.all([
+    view.objects(),
+    kubernetes.list<KubeObject>('/api/v1/namespaces'),
+    kubernetes.list<StorageClass>('/apis/storage.k8s.io/v1/storageclasses'),
+    kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
+    kubernetes.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),
+    countRemovedKinds(kubernetes),
+    view.once(readLeaseRecord, kubernetes, settings.leaseNamespace),
+  ]);
   const [controllers, attachments = [], exposed, upgraders, [cilium]] = await Promise.all([
     readControllers(kubernetes, [
       ...cluster.pods.map(workloadOf),
       ...(lease?.earlier ?? []).flatMap(({ workloads }) => Object.keys(workloads)),
     ]),
     kubernetes.list<VolumeAttachment>('/apis/storage.k8s.io/v1/volumeattachments'),
-    readExposed(kubernetes),
+    view.once(readExposed, kubernetes),
     readOtherUpgraders(kubernetes),
     listIfAllowed<KubeObject & { data?: Record<string, string> }>(
       kubernetes,
@@ -217,11 +213,11 @@ async function readKubernetes(source: StorageSource, leaseNamespace: string): Pr
     upgraders,
     cilium: cilium?.data,
     slices: await slicesFor(kubernetes, lease?.earlier ?? []),
-    storage: await readStorage(source, cluster),
-    namespaces: namespaces ?? [],
-    classes: classes ?? [],
-    csiNodes: csiNodes ?? [],
-    budgets: budgets ?? [],
+    storage: await readStorage({ kubernetes, linstor }, cluster),
+    namespaces,
+    classes,
+    csiNodes,
+    budgets,
     removedKinds,
     ...(lease && { lease }),
   };

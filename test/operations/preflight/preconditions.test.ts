@@ -8,6 +8,7 @@ import { addressOf, type World } from '../support/world';
 import { causesOf } from '../../../operations/src/diagnosis/causes';
 import { listedMembers } from '../../../operations/src/diagnosis/facts';
 import { readFacts } from '../../../operations/src/diagnosis/readFacts';
+import { ClusterView } from '../../../operations/src/cluster/view';
 
 const edit = ({ kubernetes }: World, more: object): unknown =>
   kubernetes.put('/api/v1/nodes/w2', { ...kubernetes.at('/api/v1/nodes/w2'), ...more });
@@ -41,7 +42,7 @@ describe('the plan and the first step of a node', () => {
       const home = new LivedIn();
       arrange(home.world);
       const { session, settings, access } = await home.context();
-      const snapshot = await takeClusterSnapshot(session, settings, access.controlPlanes, 0);
+      const snapshot = await takeClusterSnapshot(new ClusterView(session, access.controlPlanes), settings, 0);
       const lists = listsOf(snapshot);
       const causes = causesOf(await readFacts(session, { members: listedMembers(lists), leaseNamespace: '' }, lists));
       const request = { changes: [change(home.world, 'w1')], prepare: [], settings };
@@ -59,7 +60,7 @@ describe('the plan and the first step of a node', () => {
     for (const name of ['c2', 'c3']) home.world.talos.machines.delete(addressOf(name));
     const { session, settings } = await home.context();
     const only = [addressOf('c1')];
-    const snapshot = await takeClusterSnapshot(session, settings, only, 0);
+    const snapshot = await takeClusterSnapshot(new ClusterView(session, only), settings, 0);
     const blocked = (temporaryHost?: string, how = {}): string[] => {
       const request = { changes: [change(home.world, 'c1', how)], prepare: [], settings };
       return blockers(findProblems({ ...snapshot, temporaryHost }, request, only).findings);

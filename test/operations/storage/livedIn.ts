@@ -12,6 +12,7 @@ import { takeClusterSnapshot } from '../../../operations/src/preflight/snapshot'
 import { expectStepError } from '../support/expectStepError';
 import { change, cluster, CONTROL_PLANES } from '../support/preflight';
 import { newRound } from '../../../operations/src/cluster/check';
+import { ClusterView } from '../../../operations/src/cluster/view';
 
 export const HOST = 'kubernetes.io/hostname';
 
@@ -47,7 +48,11 @@ export class LivedIn {
   async findings(nodes = ['w1'], how: Partial<NodeChange> = {}): Promise<Finding[]> {
     const { world } = this;
     const context = await this.context();
-    const snapshot = await takeClusterSnapshot(context.session, context.settings, CONTROL_PLANES, world.clock.now());
+    const snapshot = await takeClusterSnapshot(
+      new ClusterView(context.session, CONTROL_PLANES),
+      context.settings,
+      world.clock.now(),
+    );
     const health = await world.clock.run(healthBeforeDrain(context));
     const own = await world.clock.run(runChecks(context, ownChecks(context.settings)));
     const request = { changes: nodes.map((node) => change(world, node, how)), prepare: [], settings: context.settings };

@@ -8,6 +8,7 @@ import { takeClusterSnapshot, type ClusterSnapshot } from '../../../operations/s
 import { published, type Finding, type PublishedFinding } from '../../../operations/src/runtime/findings/finding';
 import type { BlockerCode } from '../../../operations/src/runtime/findings/findingCodes';
 import { addressOf, World } from './world';
+import { ClusterView } from '../../../operations/src/cluster/view';
 
 export const CONTROL_PLANES = ['c1', 'c2', 'c3'].map(addressOf);
 export const NODES = ['c1', 'c2', 'c3', 'w1', 'w2', 'w3'];
@@ -54,7 +55,7 @@ export function change(world: World, name: string, more: Partial<NodeChange> = {
 
 export async function snapshotOf(world: World): Promise<ClusterSnapshot> {
   const session = await world.run('plan').deps.connect!({} as never, world.clock);
-  return takeClusterSnapshot(session, DEFAULT_SETTINGS, CONTROL_PLANES, world.clock.now());
+  return takeClusterSnapshot(new ClusterView(session, CONTROL_PLANES), DEFAULT_SETTINGS, world.clock.now());
 }
 
 export async function preflight(

@@ -12,6 +12,7 @@ import {
   NODES,
 } from '../../../support/preflight';
 import type { World } from '../../../support/world';
+import { ClusterView } from '../../../../../operations/src/cluster/view';
 
 describe('the plan for the drain of a host', () => {
   const web = { metadata: { labels: { app: 'web' } } };
@@ -28,7 +29,11 @@ describe('the plan for the drain of a host', () => {
     ).map(({ node }) => node);
     moveToSecondHost(world, names);
     const session = await world.run('plan').deps.connect!({} as never, world.clock);
-    const read = await takeClusterSnapshot(session, DEFAULT_SETTINGS, CONTROL_PLANES, world.clock.now());
+    const read = await takeClusterSnapshot(
+      new ClusterView(session, CONTROL_PLANES),
+      DEFAULT_SETTINGS,
+      world.clock.now(),
+    );
     const snapshot = await withBootProblems(read, session.talos);
     return hostPreflight(snapshot, nodes);
   }

@@ -10,7 +10,7 @@ import { groupedBy } from '../../run/format';
 import type { RunLog } from '../../run/runLog';
 import { nodeOfResource } from '../../run/urn';
 import { resourcesText } from '../../show/resourceWords';
-import type { Diagnosis } from './diagnosis';
+import type { JoinProgress } from './machines';
 
 /** Milliseconds. */
 const REPORT_EVERY = 20_000;
@@ -32,7 +32,7 @@ interface Awaited {
   phase: keyof typeof AWAITED;
   /** When it got to this phase, or last had a reason not to respond. */
   since: number;
-  last?: Diagnosis;
+  last?: JoinProgress;
   /** A report has said that it waits. */
   isReported?: true;
 }
@@ -40,7 +40,7 @@ interface Awaited {
 interface WatchPorts {
   log: Pick<RunLog, 'emit' | 'hint'>;
   clock: Clock;
-  diagnose: (node: NodePlan) => Promise<Diagnosis>;
+  diagnose: (node: NodePlan) => Promise<JoinProgress>;
 }
 
 /** Says what an update waits for while it builds nodes. The providers say nothing until their time is up. */
@@ -141,7 +141,7 @@ export class BuildWatch {
     });
   }
 
-  private note(one: Awaited, found: Diagnosis): void {
+  private note(one: Awaited, found: JoinProgress): void {
     const { clock, log } = this.ports;
     const { name, role } = one.node;
     const isUnreachable = found.stage === undefined;

@@ -69,7 +69,6 @@ export type Talos = Omit<
   | 'links'
   | 'machineConfigurations'
   | 'maintenanceSpecs'
-  | 'readFile'
   | 'recoverEtcd'
   | 'secretsOf'
   | 'usedBytes'

@@ -147,6 +147,11 @@ export class FakeTalos implements Talos {
     return Promise.resolve(kind === 'systeminformation' ? [{ uuid }] : []);
   }
 
+  async readFile(address: string): Promise<string> {
+    this.reached(address);
+    return Promise.resolve('');
+  }
+
   async bootId(address: string): Promise<string> {
     return Promise.resolve(this.reached(address).bootId);
   }

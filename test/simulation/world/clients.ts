@@ -136,7 +136,7 @@ function notServed(request: string): never {
 
 function talosOf(world: World, process: Process): Talos {
   const { machines, settings } = world;
-  const { etcd, controlPlanes } = machines;
+  const { etcd, controlPlanes, outside } = machines;
   const unreachable = (why: string): Error => new TalosError('unreachable', why);
   /** @param insecure whether a machine without a configuration answers. */
   const on = <T>(
@@ -151,7 +151,7 @@ function talosOf(world: World, process: Process): Talos {
       writes,
       () => {
         const vm = machines.at(address);
-        if (!vm || vm.stage === 'booting' || settings.isCutOff(vm))
+        if (!vm || !machines.answers(vm) || settings.isCutOff(vm))
           throw unreachable(`dial tcp ${address}:50000: connection refused`);
         if (!insecure && vm.stage === 'maintenance') throw new TalosError('foreign', 'x509: unknown authority');
         return act(vm);
@@ -161,9 +161,10 @@ function talosOf(world: World, process: Process): Talos {
   const write = { writes: true };
   return {
     machineStatus: (address) =>
-      on(address, 'get machinestatus', (vm) =>
-        vm.broken === 'kubelet' && settings.of(vm) ? { ...statusOf(vm), ...NO_KUBELET } : statusOf(vm),
-      ),
+      on(address, 'get machinestatus', (vm) => {
+        if (outside.waits(vm)) return outside.statusOf(vm);
+        return vm.broken === 'kubelet' && settings.of(vm) ? { ...statusOf(vm), ...NO_KUBELET } : statusOf(vm);
+      }),
     machineConfiguration: (address, which) =>
       on(address, 'get machineconfig', (vm) => settings.of(vm)?.[which === 'stored' ? 'persisted' : 'active'] ?? ''),
     applyConfiguration: (address, configuration, mode, seconds) => {
@@ -175,8 +176,10 @@ function talosOf(world: World, process: Process): Talos {
       };
       return on(address, 'apply-config', apply, write);
     },
-    logs: (address, source) => on(address, `logs ${source}`, () => []),
-    clock: (address) => on(address, 'time', () => ({ server: 'ntp', machine: 0, reference: 0 })),
+    logs: (address, source) => on(address, `logs ${source}`, (vm) => outside.logOf(vm, source)),
+    readFile: (address, path) => on(address, `read ${path}`, () => outside.arpTable),
+    clock: (address, server) =>
+      on(address, 'time', (vm) => (outside.queryTime(vm, server), { server: 'ntp', machine: 0, reference: 0 })),
     maintenanceStatus: (address) => on(address, 'get machinestatus', statusOf, { insecure: true }),
     extensions: (address) =>
       on(address, 'get extensions', ({ release }) => [{ name: 'schematic', version: release.schematic }]),
@@ -192,7 +195,8 @@ function talosOf(world: World, process: Process): Talos {
     etcdForfeitLeadership: (address) => on(address, 'etcd forfeit-leadership', () => void etcd.at(address), write),
     etcdLeave: (address) => on(address, 'etcd leave', () => world.truth.leaveEtcd(process, address), write),
     etcdRemoveMember: (via, id) => on(via, `etcd remove-member ${id}`, () => etcd.remove(id), write),
-    serviceState: (address) => on(address, 'service etcd', () => etcd.serviceState(address)),
+    serviceState: (address) =>
+      on(address, 'service etcd', (vm) => (outside.waits(vm) ? outside.serviceState : etcd.serviceState(address))),
     restartKubelet: (address) =>
       on(
         address,
@@ -235,11 +239,12 @@ function talosOf(world: World, process: Process): Talos {
 }
 
 function specsOf(
-  { schematics }: World,
+  { schematics, machines }: World,
   { uuid, address, platform, release }: Vm,
 ): Record<string, Record<string, unknown>[]> {
   const metadata = { name: 'schematic', version: release.schematic, extraInfo: schematics.get(release.schematic) };
   return {
+    ...machines.outside.specs,
     systeminformation: [{ uuid }],
     addresses: [{ address: `${address}/24` }],
     ...(platform && {

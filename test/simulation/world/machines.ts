@@ -3,6 +3,7 @@ import type { Any, ApiServer } from './apiServer';
 import { ControlPlanes } from './controlPlanes';
 import { Etcd } from './etcd';
 import type { LinstorWorld } from './linstor';
+import { Outside } from './outside';
 import type { DiskStorage } from './diskStorage';
 import type { BootEntry, Defect, Vm } from './vm';
 import type { Workloads } from './workloads';
@@ -23,6 +24,7 @@ export class Machines {
   readonly etcd: Etcd;
   readonly controlPlanes: ControlPlanes;
   readonly storage: DiskStorage[] = [];
+  readonly outside = new Outside((vm) => this.run(vm));
   /** The next machine that gets a release has this defect with it. */
   nextDefect: Defect | undefined;
   onBoot: (vm: Vm) => void = () => undefined;
@@ -67,6 +69,13 @@ export class Machines {
   serves(node: string): boolean {
     const vm = this.of(node);
     return vm?.stage === 'running' && vm.broken !== 'kubelet';
+  }
+
+  /** Whether its Talos API answers. A worker gets the certificate for that from a control plane, whose trustd needs the time. */
+  answers(vm: Vm): boolean {
+    if (vm.stage === 'booting') return false;
+    if (!this.outside.waits(vm) || vm.node?.role === 'controlplane') return true;
+    return this.find(({ node, stage }) => node?.role === 'controlplane' && stage === 'running') !== undefined;
   }
 
   /** The VM that owns the data disk of this one, if it is not itself. */
@@ -259,7 +268,9 @@ export class Machines {
   private run(vm: Vm): void {
     const { node } = vm;
     if (!node || vm.isUnplugged) return;
-    vm.stage = 'running';
+    const isNew = vm.stage === 'installing';
+    vm.stage = this.outside.holdsBack(vm, isNew) ? 'installing' : 'running';
+    if (vm.stage !== 'running') return;
     if (node.role === 'controlplane' && !vm.hasOldEtcd)
       this.etcd.start({ name: node.name, address: vm.address, disk: vm.copyOf ?? vm.generation });
     if (vm.broken === 'kubelet') return;

@@ -3,13 +3,18 @@ import type { NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import type { VirtualClock } from '../clock';
 import type { Machines } from './machines';
+import { SPARE_SERVER } from './outside';
 import type { Vm } from './vm';
 
 /** The parts of a machine configuration that the simulation changes. `machine.env` needs a reboot. */
-export function configurationOf({ talos }: StackConfig, node: NodePlan): string {
+export function configurationOf({ talos, cluster: { timeServers, nameservers } }: StackConfig, node: NodePlan): string {
   const { role, release, labels: nodeLabels } = node;
   const image = `ghcr.io/siderolabs/kubelet:${node.kubelet ?? release.kubernetes}`;
-  const own = { type: role, kubelet: { image, extraArgs: talos.kubelet.extraArgs }, nodeLabels };
+  const servers = {
+    ...(timeServers.includes(SPARE_SERVER) && { time: { servers: timeServers } }),
+    ...(nameservers.includes(SPARE_SERVER) && { network: { nameservers } }),
+  };
+  const own = { type: role, kubelet: { image, extraArgs: talos.kubelet.extraArgs }, nodeLabels, ...servers };
   const patches = [...talos.patches.cluster, ...node.patches].map((patch) => patch['machine'] as object);
   const version = node.inPlace?.controlPlane ?? release.kubernetes;
   const server = role === 'controlplane' ? { apiServer: { image: `registry.k8s.io/kube-apiserver:${version}` } } : {};
@@ -56,6 +61,7 @@ export class Settings {
     private readonly machines: Machines,
   ) {
     machines.onBoot = (vm) => this.booted(vm);
+    machines.outside.configurationOf = (vm) => this.all.get(vm)?.active ?? '';
   }
 
   add(vm: Vm, configuration: string, memory: number): void {
@@ -124,6 +130,7 @@ export class Settings {
     const settings = this.all.get(vm)!;
     const [, pods] = settings.active.split('\n');
     settings.active = text;
+    this.machines.outside.tryAgain(vm);
     const kubelet = /kubelet:(v[\d.]+)/.exec(text)?.[1];
     if (vm.inputs && kubelet && !vm.apiServer) this.machines.setKubernetes(vm, '', kubelet);
     if (vm.stage !== 'running' || !this.noteDefect(vm)) return;

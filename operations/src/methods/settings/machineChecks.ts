@@ -1,8 +1,8 @@
-import { randomBytes } from 'node:crypto';
 import type { Pod } from '../../clients/kubernetesObjects.js';
 import { TalosError } from '../../clients/talos.js';
 import { UnexpectedOutput } from '../../clients/talosOutput.js';
 import { writeTo } from '../../clients/talosWrites.js';
+import { lookupError } from '../../diagnosis/unmetCondition.js';
 import { waitFor, type Step } from '../../step/step.js';
 import { listed, onError } from '../../runtime/errors.js';
 import { unmetConditionText } from '../../lifecycle/waitUntilReady.js';
@@ -103,12 +103,9 @@ function nameOf(condition: string): string {
   return condition.replace(/:.*/s, '');
 }
 
-/** No cache has this name, and no name server knows it. One that says so has answered. */
 const resolvesNames: Ability = async ({ session, node }) => {
-  const name = `prox-ops-${randomBytes(4).toString('hex')}.invalid`;
-  const trouble = await troubleWith(session.talos.clock(node.address, name), 'no name server answers');
-  // The lookup is all that matters of a request for the time.
-  return trouble?.includes('no such host') ? undefined : trouble?.replace(/\(talosctl .*?(?=lookup )/, '(');
+  const error = await lookupError({ talos: session.talos, address: node.address });
+  return error && `no name server answers (${error.replace(/^talosctl .*?(?=lookup )/, '')})`;
 };
 
 const readsTime: Ability = ({ session, node }) =>

@@ -4,7 +4,7 @@ import type { EngineEvent } from '@pulumi/pulumi/automation';
 import type { NodePlan } from '../../../../config/plan';
 import { CONFIGURATION_TYPE, VM_TYPE } from '../../../../driver/engine/state/state';
 import { BuildWatch } from '../../../../driver/features/firstBuild/buildWatch';
-import { type NodeToDiagnose, diagnoseJoin, type Diagnosis } from '../../../../driver/features/firstBuild/diagnosis';
+import { type NewMachine, readJoinProgress, type JoinProgress } from '../../../../driver/features/firstBuild/machines';
 import type { LoggedEvent } from '../../../../driver/run/events';
 import { Picture } from '../../../../driver/show/picture';
 import { VirtualClock } from '../../../operations/support/virtualClock';
@@ -30,12 +30,12 @@ describe('what a new machine lacks', () => {
       readFile: fails('EOF'),
       logs: fails('EOF'),
       serviceState: fails('EOF'),
+      specs: async () => [{ dst: '', gateway: '192.0.2.1' }],
       ...answers,
     };
-    const cluster = { gateway: '192.0.2.1', nameservers: ['192.0.2.53'], timeServers: ['ntp.example'] };
     const ports = { talos, proxmox: { isOff: async () => false }, accepts: async () => false, ...more };
-    const asked = { node: NODE, ...ports, cluster, endpoint: 'https://192.0.2.10:6443' };
-    return (await diagnoseJoin(asked as unknown as NodeToDiagnose)).cause ?? '';
+    const asked = { node: NODE, ...ports, cluster: {}, endpoint: 'https://192.0.2.10:6443' };
+    return (await readJoinProgress(asked as unknown as NewMachine)).cause ?? '';
   }
 
   it('is the gateway before the names, and the names before the time', async () => {
@@ -49,9 +49,23 @@ describe('what a new machine lacks', () => {
   it('is an image that Talos or the kubelet could not pull', async () => {
     const logs = (line: string): object => ({ logs: async () => [line] });
     const refused = 'retrying error: failed to pull image "a.io/etcd:v3": dial tcp 192.0.2.5:443: i/o timeout';
-    assert.match(await cause('services: etcd', logs(refused)), /a\.io\/etcd:v3 .*192\.0\.2\.5.*talos\.registryMirrors/);
-    const missing = '"err":"failed to pull and unpack image \\"a.io/proxy:v9\\": not found"';
+    assert.match(
+      await cause('services: etcd not running', logs(refused)),
+      /a\.io\/etcd:v3 .*192\.0\.2\.5.*talos\.registryMirrors/,
+    );
+    const missing =
+      '"err":"failed to pull and unpack image \\"a.io/proxy:v9\\": not found","pod":{"namespace":"kube-system"}';
     assert.match(await cause('nodeReady: no', logs(missing)), /a\.io\/proxy:v9 .*\(not found\).*releases/);
+  });
+
+  it('is not the image of an application, nor a name server that it does not wait for', async () => {
+    const logs = async () => [
+      'failed to pull and unpack image \\"a.io/shop\\": i/o timeout","pod":{"namespace":"shop"}',
+    ];
+    const clock = fails('lookup x.invalid: server misbehaving');
+    assert.equal(await cause('nodeReady: no', { logs, clock }), '');
+    const serviceState = async () => 'Waiting: Error running Containerd(etcd), going to restart forever: exit code 2';
+    assert.match(await cause('services: etcd not running', { serviceState, clock }), /^The etcd service ends/);
   });
 
   it('is the VIP if only the machine itself serves the API', async () => {
@@ -68,15 +82,21 @@ describe('what a new machine lacks', () => {
     const waits = { serviceState: async () => 'Waiting: Waiting for volume "EPHEMERAL" to be mounted' };
     const silent = { machineStatus: fails('no route to host') };
     for (const answers of [waits, silent]) {
-      assert.match(await cause('services: cri', answers), /set proxmox\.vm\.scsiHardware: virtio-scsi-pci/);
+      assert.match(
+        await cause('services: kubelet not running', answers),
+        /set proxmox\.vm\.scsiHardware: virtio-scsi-pci/,
+      );
       const node = { ...NODE, vm: { scsiHardware: 'virtio-scsi-pci' } };
-      assert.doesNotMatch(await cause('services: cri', answers, { node }), /scsiHardware/);
+      assert.doesNotMatch(await cause('services: kubelet not running', answers, { node }), /scsiHardware/);
     }
-    assert.equal(await cause('services: etcd', { serviceState: async () => 'Running: Health check successful' }), '');
+    assert.equal(
+      await cause('services: etcd not running', { serviceState: async () => 'Running: Health check successful' }),
+      '',
+    );
   });
 
   it('is not guessed from questions without an answer', async () =>
-    assert.equal(await cause('services: etcd', {}), ''));
+    assert.equal(await cause('services: etcd not running', {}), ''));
 });
 
 describe('the wait for new nodes', () => {
@@ -92,7 +112,7 @@ describe('the wait for new nodes', () => {
   }
 
   /** Watches for 90 seconds. */
-  async function watched(event: EngineEvent, answer: Promise<Diagnosis>, node: NodePlan = NODE) {
+  async function watched(event: EngineEvent, answer: Promise<JoinProgress>, node: NodePlan = NODE) {
     const [clock, over] = [new VirtualClock(), new AbortController()];
     const [reports, hints]: [LoggedEvent[], string[]] = [[], []];
     const log = {

@@ -1,0 +1,163 @@
+import { randomBytes } from 'node:crypto';
+import { parseArp } from '../clients/neighbours.js';
+import type { Talos } from '../clients/talos.js';
+import { messageOf } from '../runtime/errors.js';
+import { tryRead, valueOf } from '../runtime/read.js';
+import { named } from '../runtime/words.js';
+
+/* Why a machine answers, but does not finish its boot. Talos names only the symptom, such as "kubelet not running". */
+
+/** A new VM, a restart or another release would wait for these just the same. */
+const OUTSIDE = ['no gateway', 'no name server', 'no time', 'no registry'] as const;
+export type OutsideKind = (typeof OUTSIDE)[number];
+
+export interface UnmetCondition {
+  kind: OutsideKind | 'no such image' | 'service crashes' | 'waits for disk';
+  /** A sentence about "the machine". */
+  message: string;
+  /** A sentence with the keys of the stack file that may be wrong. */
+  advice: string;
+}
+
+/** Whether the machine waits for something outside it, so that neither its VM nor its release is at fault. */
+export function isOutside(condition: UnmetCondition | undefined): condition is UnmetCondition & { kind: OutsideKind } {
+  return OUTSIDE.some((kind) => kind === condition?.kind);
+}
+
+interface Machine {
+  talos: Pick<Talos, 'machineStatus' | 'clock' | 'logs' | 'readFile' | 'serviceState' | 'specs'>;
+  address: string;
+}
+
+const LONGEST_QUOTE = 200;
+/** In the logs of Talos and of the kubelet, which escapes its quotes. */
+const FAILED_PULL = /failed to pull (?:and unpack )?image \\*"([^"\\]+)/;
+/** A lookup that gets no answer may outlast the timeout of talosctl. */
+const MAY_BE_LOOKUP = /lookup |no answer within/;
+
+/**
+ * Undefined if the machine shows no cause, or does not answer. Only what it waits for counts: a dead name server does not explain
+ * an etcd that crashes. Changes nothing, and never throws.
+ * @param unmet of its status, if the caller has read that.
+ */
+export async function readUnmetCondition(
+  talos: Machine['talos'],
+  address: string,
+  unmet?: readonly string[],
+): Promise<UnmetCondition | undefined> {
+  const machine = { talos, address };
+  const all = unmet ?? (await answerTo(() => talos.machineStatus(address)))?.unmet ?? [];
+  const lacks = (pattern: RegExp): boolean => all.some((one) => pattern.test(one));
+  if (lacks(/^time:/)) return answerTo(() => withoutTime(machine));
+  const stopped = ['kubelet', 'etcd'].filter((name) => lacks(new RegExp(`^services:.*${name} not running`)));
+  const questions = [
+    ...stopped.map((name) => crashOf(machine, name)),
+    ...(stopped.length > 0 ? [failedPull(machine, 'machined'), awaitedDisk(machine)] : []),
+    ...(lacks(/^(nodeReady|staticPods):/) ? [failedPull(machine, 'kubelet')] : []),
+  ];
+  return (await Promise.all(questions.map((one) => answerTo(() => one)))).find((one) => one !== undefined);
+}
+
+/** A question without an answer shows no cause. */
+async function answerTo<T>(ask: () => Promise<T>): Promise<T | undefined> {
+  return valueOf(await tryRead(ask));
+}
+
+/** Every machine lacks the time for the first seconds of its boot, so its time server is asked. */
+async function withoutTime(machine: Machine): Promise<UnmetCondition | undefined> {
+  const error = await machine.talos.clock(machine.address).then(() => undefined, messageOf);
+  if (error === undefined) return undefined;
+  return (
+    (await networkFault(machine, error)) ?? {
+      kind: 'no time',
+      message: `No time server answers the machine (${await serversOf(machine, 'timeservers', 'timeServers')}: ${reasonIn(error)}).`,
+      advice: `Check ${withNames('cluster.timeServers', error)}, and that cluster.gateway lets NTP (UDP port 123) through.`,
+    }
+  );
+}
+
+/** The log has the images and mirrors that the machine really uses. An application's image keeps no node from working. */
+async function failedPull(machine: Machine, log: 'machined' | 'kubelet'): Promise<UnmetCondition | undefined> {
+  const lines = await machine.talos.logs(machine.address, log);
+  const line = lines.findLast((one) => FAILED_PULL.test(one) && (log === 'machined' || one.includes('kube-system')));
+  if (line === undefined) return undefined;
+  const message = `The machine has failed to pull ${FAILED_PULL.exec(line)?.[1]} from its registry (${reasonIn(line)}).`;
+  if (line.includes('not found'))
+    return {
+      kind: 'no such image',
+      message,
+      advice: 'Check the versions in prox-ops:releases, and talos.registryMirrors.',
+    };
+  const advice = `Check ${withNames('talos.registryMirrors', line)}, and that cluster.gateway lets the machine reach the registry.`;
+  return (await networkFault(machine, line)) ?? { kind: 'no registry', message, advice };
+}
+
+/** What lies behind the failure of a request. Without its gateway, a machine may reach no name server either. */
+async function networkFault(machine: Machine, error: string): Promise<UnmetCondition | undefined> {
+  const gateway = await answerTo(() => deadGateway(machine));
+  if (gateway !== undefined) {
+    const message = `The gateway ${gateway} does not answer the machine.`;
+    return { kind: 'no gateway', message, advice: 'Check cluster.gateway.' };
+  }
+  if (!MAY_BE_LOOKUP.test(error) || !MAY_BE_LOOKUP.test((await lookupError(machine)) ?? '')) return undefined;
+  return {
+    kind: 'no name server',
+    message: `No name server answers the machine (${await serversOf(machine, 'resolvers', 'dnsServers')}).`,
+    advice: 'Check cluster.nameservers, and that cluster.gateway lets DNS through.',
+  };
+}
+
+async function deadGateway({ talos, address }: Machine): Promise<string | undefined> {
+  const [routes, arp] = await Promise.all([talos.specs(address, 'routes'), talos.readFile(address, '/proc/net/arp')]);
+  const table = parseArp(arp);
+  const gateways = routes.filter(({ dst }) => !dst).map(({ gateway }) => String(gateway));
+  return gateways.find((gateway) => table.has(gateway) && table.get(gateway) === undefined);
+}
+
+/**
+ * Undefined if a name server answers. A request for the time is the only way to let a machine look up a name. No cache has
+ * this name, and no name server knows it: one that says so has answered.
+ */
+export async function lookupError({ talos, address }: Machine): Promise<string | undefined> {
+  const name = `prox-ops-${randomBytes(4).toString('hex')}.invalid`;
+  const error = await talos.clock(address, name).then(() => undefined, messageOf);
+  return error?.includes('no such host') ? undefined : error;
+}
+
+/** Those that the machine uses. They may come from DHCP or cloud-init. */
+async function serversOf({ talos, address }: Machine, resource: string, field: string): Promise<string> {
+  const specs = (await answerTo(() => talos.specs(address, resource))) ?? [];
+  return named(specs.flatMap((spec) => (spec[field] ?? []) as string[])) || 'it does not say which';
+}
+
+async function crashOf({ talos, address }: Machine, service: string): Promise<UnmetCondition | undefined> {
+  const state = await talos.serviceState(address, service);
+  if (!state.includes('going to restart')) return undefined;
+  return {
+    kind: 'service crashes',
+    message: `The ${service} service ends after each start (${state.slice(-LONGEST_QUOTE)}).`,
+    advice: `Check ${service === 'kubelet' ? 'talos.kubelet and talos.patches' : 'talos.patches'}.`,
+  };
+}
+
+async function awaitedDisk({ talos, address }: Machine): Promise<UnmetCondition | undefined> {
+  const state = await talos.serviceState(address, 'cri');
+  if (!/^Waiting.*\bvolume/.test(state)) return undefined;
+  return {
+    kind: 'waits for disk',
+    message: `Talos still waits for its system disk (${state.slice(-LONGEST_QUOTE)}).`,
+    advice:
+      'On some hosts, it hangs with the controller virtio-scsi-single. If it stays like that, set proxmox.vm.scsiHardware: virtio-scsi-pci.',
+  };
+}
+
+/** A name server may answer, and still not know the name. */
+function withNames(key: string, error: string): string {
+  return error.includes('lookup ') ? `${key} and cluster.nameservers` : key;
+}
+
+/** Go puts the reason of an error after all that it was doing. */
+export function reasonIn(error: string): string {
+  const reason = /\b(dial tcp|lookup|x509:|tls:|http: server|unexpected status)[^"\\]*/.exec(error)?.[0];
+  return (reason ?? error.replace(/.*: /s, '').replace(/\\*".*/s, '')).slice(0, LONGEST_QUOTE);
+}

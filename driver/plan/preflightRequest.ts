@@ -83,6 +83,9 @@ function nodeChange({ present, ...node }: PreflightNode, cluster: ClusterPlan): 
     ...node,
     ...(node.oldVmId !== undefined && { vmId: node.oldVmId, nextVmId: node.vmId }),
     ...(node.differences.every(({ kind }) => kind === 'vm' || kind === 'larger disk') && { keepsConfiguration: true }),
+    ...(node.differences.every(({ kind }) => ['requested', 'talos', 'schematic'].includes(kind)) && {
+      keepsSettings: true,
+    }),
     address: planned.address,
     ...(planned.etcdAddresses && { etcdAddresses: planned.etcdAddresses }),
     host,

@@ -32,6 +32,7 @@ export class Console {
   async run([program, ...args]: readonly string[], host?: string): Promise<void> {
     const { words, options } = parsed(args);
     if (program === 'qm' && words.at(-1) === 'rescan') return rescan(this.site, this.vm(options.vmid));
+    if (program === 'mv') return this.moveConfiguration(words);
     const request =
       program === 'qm'
         ? this.ofQm(words, options, host)
@@ -65,6 +66,15 @@ export class Console {
       delsnapshot: ['DELETE', `${path}/snapshot/${first}`, options],
     };
     return requests[command];
+  }
+
+  /** How a guest leaves a host that does not answer. Its volumes stay where they are. */
+  private moveConfiguration([from = '', to = '']: string[]): void {
+    const [, host, vmid] = /^\/etc\/pve\/nodes\/([^/]+)\/qemu-server\/(\d+)\.conf$/.exec(from) ?? [];
+    const [, target = ''] = /^\/etc\/pve\/nodes\/([^/]+)\/qemu-server\/$/.exec(to) ?? [];
+    const vm = this.vm(vmid);
+    if (vm.host !== host || !this.site.hosts.find(target)) throw refusal(`mv: cannot move '${from}' to '${to}'`);
+    vm.host = target;
   }
 
   private vm(vmid = '') {

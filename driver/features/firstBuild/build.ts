@@ -12,7 +12,8 @@ import { isOnlyDeleted } from '../../plan/rollPlan';
 import { type NodeUpdateOptions, contextOf } from '../../rollout/common/update';
 import { CommandError, ExitCode } from '../../run/exit';
 import { BuildWatch } from './buildWatch';
-import { type FirstBuildClients, firstBuildClients, type JoinProgress, readJoinProgress } from './machines';
+import { diagnoseJoin, type Diagnosis } from './diagnosis';
+import { type FirstBuildClients, firstBuildClients } from './machines';
 import type { PlannedBuild } from './planBuild';
 import { hasUnrecordedEtcd, isConfigured } from './survey';
 
@@ -100,13 +101,8 @@ async function watched(
 ): Promise<void> {
   const { nodes, endpoint } = planCluster(config);
   let machines: FirstBuildClients | undefined;
-  const ask = async (node: NodePlan): Promise<JoinProgress> =>
-    readJoinProgress({
-      ...(machines ??= await firstBuildClients(stack, config)),
-      node,
-      cluster: config.cluster,
-      endpoint,
-    });
+  const ask = async (node: NodePlan): Promise<Diagnosis> =>
+    diagnoseJoin({ ...(machines ??= await firstBuildClients(stack, config)), node, cluster: config.cluster, endpoint });
   const added = nodes.filter((node) => plan.nodes.some(({ name, action }) => name === node.name && action === 'add'));
   const watch = new BuildWatch(added, first === undefined, { log, clock: clusterPorts(stack).clock, diagnose: ask });
   const over = new AbortController();

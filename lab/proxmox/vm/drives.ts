@@ -49,6 +49,14 @@ export function ownDrives(config: Config, unused = false): { key: string; drive:
     .filter(({ drive }) => !isCdrom(drive));
 }
 
+/** The CD drives that have an ISO of a storage. */
+export function mediaOf(config: Config): { key: string; file: string }[] {
+  const drives = Object.keys(config).flatMap((key) => (isDrive(key) ? { key, drive: parseDrive(config[key]!) } : []));
+  return drives.flatMap(({ key, drive }) =>
+    isCdrom(drive) && drive.file.includes(':') ? { key, file: drive.file } : [],
+  );
+}
+
 /** The cloud-init drive's key, if there is one. */
 export function cloudInitKey(config: Config): string | undefined {
   return ownDrives(config).find(({ drive }) => isCloudInitDrive(drive))?.key;

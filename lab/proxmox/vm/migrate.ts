@@ -3,7 +3,7 @@ import { parseProperties, printSize, type Properties } from '../property-string.
 import type { Site } from '../site.js';
 import type { TaskHandle } from '../tasks.js';
 import type { Volume } from '../volumes.js';
-import { isCloudInitDrive, ownDrives, printDrive } from './drives.js';
+import { isCloudInitDrive, mediaOf, ownDrives, printDrive } from './drives.js';
 import { isTemplate, type Vm } from './model.js';
 import { assertUnlocked } from './registry.js';
 import { convertDisks } from './template.js';
@@ -63,6 +63,9 @@ export function relocate(site: Site, vm: Vm, target: string, storage?: string, t
     const drives = { ...drive, file: copy.volid, ...(key.startsWith('unused') ? {} : { size: printSize(copy.bytes) }) };
     for (const config of [vm.config, ...(vm.power ? [vm.power.config] : [])]) config[key] = printDrive(drives);
   }
+  // Proxmox migrates no VM with an ISO of a local storage. The lab ejects it, as its owner would have to.
+  for (const { key, file } of mediaOf(vm.config))
+    if (site.volumes.find(file, vm.host)?.host !== undefined) vm.config[key] = 'none,media=cdrom';
   vm.host = target;
   if (isTemplate(vm)) convertDisks(site, vm);
 }

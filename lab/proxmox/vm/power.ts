@@ -4,7 +4,7 @@ import { parseFlag, parseProperties } from '../property-string.js';
 import { assertQuorum } from '../quorum.js';
 import type { Site } from '../site.js';
 import type { TaskHandle } from '../tasks.js';
-import { cloudInitKey, isCloudInitDrive, ownDrives } from './drives.js';
+import { cloudInitKey, isCloudInitDrive, mediaOf, ownDrives } from './drives.js';
 import { cloudInitOf } from './hardware.js';
 import { coresOf, isTemplate, memoryOf, nameOf, type Vm } from './model.js';
 import { parseNic } from './nics.js';
@@ -46,7 +46,7 @@ export function startVm(site: Site, vm: Vm, user: string): string {
   );
 }
 
-/** @throws PveError when its host lacks cores, memory, bridges, disks or PCI devices for it. */
+/** @throws PveError when its host lacks cores, memory, bridges, disks, ISOs or PCI devices for it. */
 export function powerOn(site: Site, vm: Vm, by: string): void {
   const host = site.hosts.reach(vm.host);
   noteOptions(site, vm, vm.config);
@@ -55,6 +55,10 @@ export function powerOn(site: Site, vm: Vm, by: string): void {
   if (memoryOf(vm.config) > host.memory) throw refusal('start failed: QEMU exited with code 1');
   for (const { drive } of ownDrives(vm.config))
     site.volumes.forImages(site.volumes.get(drive.file, vm.host).storage, vm.host);
+  for (const { file } of mediaOf(vm.config)) {
+    site.volumes.activate(file.split(':')[0]!, vm.host);
+    if (!site.volumes.find(file, vm.host)) throw refusal(`volume '${file}' does not exist`);
+  }
   for (const key of Object.keys(vm.config).filter((name) => /^net\d+$/.test(name))) {
     const { bridge, mtu } = parseNic(key, vm.config[key]!).options;
     if (bridge !== undefined && !host.bridges.includes(bridge)) throw refusal(`bridge '${bridge}' does not exist`);

@@ -7,11 +7,20 @@ import { type UnreadFact, valueOf } from '../runtime/read.js';
 import { type Diagnosed, diagnosed, type NodeCause } from './cause.js';
 import { type ClusterKind, LAYERS, type NodeKind, type CauseKind } from '../runtime/findings/causeKinds.js';
 import { CLUSTER_ROWS, quotaOf, refusedForTime } from './clusterRows.js';
-import { type DiagnosisFacts, guestOf, isPaused, lacksVm, type NodeFacts, kubernetesNodeOf } from './facts.js';
+import {
+  awaitsControlPlane,
+  type DiagnosisFacts,
+  guestOf,
+  isPaused,
+  lacksVm,
+  type NodeFacts,
+  kubernetesNodeOf,
+} from './facts.js';
 import { NODE_ROWS } from './nodeRows.js';
 import { hasOtherAddress } from './otherAddress.js';
 import { canSpareRestored, findQuorumCause, needsApi } from './quorum.js';
 import { unreachableGroups } from './sharedOutage.js';
+import { isOutside } from './unmetCondition.js';
 
 /**
  * What is wrong with a cluster, in the order in which it is put right. What only follows from another cause is left out: a paused
@@ -107,7 +116,7 @@ function foundOn(node: NodeFacts, facts: DiagnosisFacts): NodeCause[] {
   const inside = mayServe && findAccessCause(facts).length === 0 ? inNode(node, facts) : [];
   const kinds = [
     ...staleHost(node, facts),
-    ...(isOtherGuest ? [] : lostDisk(node)),
+    ...(isOtherGuest ? [] : [...lostDisk(node), ...unavailableVolume(node)]),
     ...(outage ? [outage] : []),
     ...inside,
   ];
@@ -130,6 +139,13 @@ function staleHost(node: NodeFacts, facts: DiagnosisFacts): NodeKind[] {
 function lostDisk({ member, vm }: NodeFacts): NodeKind[] {
   const details = valueOf(vm);
   return details?.lostData && !(member.isOut && details.lacksSystemDisk) ? ['disk lost'] : [];
+}
+
+/** A storage that was disabled manually has its own way out, and so has a VM that hangs on its storage. */
+function unavailableVolume({ vm, obstacles = [] }: NodeFacts): NodeKind[] {
+  const { unavailableVolume: found, unavailableStorage, lacksSystemDisk } = valueOf(vm) ?? {};
+  if (!found || lacksSystemDisk || unavailableStorage !== undefined) return [];
+  return found.is !== 'medium' && obstacles.some(({ of }) => of === 'host') ? [] : ['volume unavailable'];
 }
 
 function hostOutage(node: NodeFacts, facts: DiagnosisFacts): NodeKind | undefined {
@@ -165,10 +181,12 @@ function vmOutage({ member, vm, etcd, obstacles = [] }: NodeFacts, facts: Diagno
 
 /** A node that a run has out of service need not work. But that run may be why it does not. */
 function inNode(node: NodeFacts, facts: DiagnosisFacts): NodeKind[] {
-  const { member, machine, installed } = node;
+  const { member, machine, installed, condition } = node;
   const listed = kubernetesNodeOf(facts, member);
   const isReady = listed !== undefined && holds(listed, 'Ready');
   if (hasOtherAddress(node)) return ['other address'];
+  if (isOutside(condition)) return [condition.kind];
+  if (awaitsControlPlane(facts, node)) return [];
   if (installed !== undefined && machine?.machine === 'silent' && !isReady) return ['release does not boot'];
   if (!member.isOut) return inMachine(node, facts);
   if (!installed || !isReady) return [];

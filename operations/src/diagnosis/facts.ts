@@ -9,6 +9,7 @@ import type { WayOut } from '../runtime/findings/finding.js';
 import type { BlockerCode } from '../runtime/findings/findingCodes.js';
 import { type Read, valueOf } from '../runtime/read.js';
 import type { RolloutLease } from '../lease/leaseRecord.js';
+import { isOutside, type UnmetCondition } from './unmetCondition.js';
 import type { VmDisks } from './vmDisks.js';
 import type { DiskRecord } from '../runtime/contract/diskTerms.js';
 
@@ -46,7 +47,7 @@ export interface VmFacts extends VmDisks {
   guestState?: string | undefined;
   /** It has got older disks: since it last ran if it is off, and otherwise since it was created. */
   wasReset?: 'restore' | 'rollback' | undefined;
-  /** Of its first NIC. Read only if a VM does not respond. */
+  /** Of its first NIC. Read only if the VM runs. */
   network?: { bridge: string | undefined; vlan: string | undefined };
 }
 
@@ -68,6 +69,8 @@ export interface NodeFacts {
   obstacles?: StartObstacle[];
   /** Its value names the CAs in which the machine differs from the state. */
   machine?: AuthenticatedAnswer<string[]>;
+  /** Why its machine answers, but does not work. */
+  condition?: UnmetCondition | undefined;
   /** The UUID of the machine at its address, if that is not its own machine. */
   otherUuid?: string | undefined;
   /** The address that its kubelet or its guest agent reports, if that is not its own. */
@@ -194,4 +197,11 @@ export function withoutSystemDisk(facts: Pick<DiagnosisFacts, 'nodes'> | undefin
 /** States of QEMU in which the guest does not run, although Proxmox lists the VM as running. */
 export function isPaused({ guestState = 'running' }: VmFacts = {}): boolean {
   return ['paused', 'suspended', 'io-error'].includes(guestState);
+}
+
+/** After its boot, a worker opens its Talos API only once a control plane has signed its certificate. That needs the time, too. */
+export function awaitsControlPlane({ nodes, kubernetes }: DiagnosisFacts, { member, machine }: NodeFacts): boolean {
+  if (member.role !== 'worker' || machine?.machine !== 'silent' || 'value' in kubernetes) return false;
+  const answering = nodes.filter((one) => one.member.role === 'controlplane' && one.machine?.machine === 'ours');
+  return answering.length > 0 && answering.every(({ condition }) => isOutside(condition));
 }

@@ -14,11 +14,14 @@ export type Command = 'up' | 'roll' | 'reboot' | 'rollback' | 'abort' | 'start' 
  * What a change needs.
  * - `host`, `vm`: Proxmox manages the node's host, and has its VM there.
  * - `machine`: Talos runs.
+ * - `vm start`: Proxmox starts the VM again after it was stopped.
+ * - `outside`: the machine gets no new settings, so it must reach its present gateway, name server, time server and registry.
  * - `same node`: the node can return with its present disks, etcd member and Node.
  * - `same address`: the node is expected at its present address afterwards.
  * - `new vm`, `deletion`: Proxmox creates a VM, or shows whose VM is deleted.
  */
-export type ChangeRequirement = 'host' | 'vm' | 'machine' | 'same node' | 'same address' | 'new vm' | 'deletion';
+export type ChangeRequirement =
+  'host' | 'vm' | 'machine' | 'vm start' | 'outside' | 'same node' | 'same address' | 'new vm' | 'deletion';
 
 interface Gate {
   /** The commands that it blocks, whatever they change. */
@@ -54,6 +57,8 @@ const GONE: Gate = {
   lacks: ['vm'],
   codes: { ...OFF.codes, drain: 'vm-missing-in-place', newVm: 'vm-missing' },
 };
+/** Only new settings can help. */
+const WAITS: Gate = { ...BROKEN, own: ['reboot'], lacks: ['outside'] };
 const ON_UNREACHABLE_HOST: Gate = {
   lacks: ['host', 'vm'],
   hidesOthers: true,
@@ -92,6 +97,7 @@ export const GATES: Record<CauseKind, Gate> = {
   // Its next VM would be given that disk.
   'disk lost': { own: ['reboot', 'start'], lacks: ['machine', 'new vm'] },
   'storage unavailable': OFF,
+  'volume unavailable': { own: ['start', 'host drain'], lacks: ['vm start'] },
   'vm missing': GONE,
   'vm paused': { ...OFF, own: ['reboot', 'abort', 'start'] },
   'vm hibernates': OFF,
@@ -108,6 +114,10 @@ export const GATES: Record<CauseKind, Gate> = {
   },
   'other authorities': always('up', 'abort', 'start', ...DRAINS),
   'no configuration': { ...BROKEN, own: ['reboot', 'start'] },
+  'no gateway': WAITS,
+  'no name server': WAITS,
+  'no time': WAITS,
+  'no registry': WAITS,
   'machine silent': { ...BROKEN, own: ['reboot'] },
   'talos silent': { own: ['reboot'], others: 'changes' },
   'etcd member down': { others: 'changes' },

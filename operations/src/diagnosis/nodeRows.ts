@@ -18,7 +18,8 @@ import type { NodeKind } from '../runtime/findings/causeKinds.js';
 import { type DiagnosisFacts, guestOf, kubernetesNodeOf, withoutSystemDisk } from './facts.js';
 import { describeOtherAddress, orReserving } from './otherAddress.js';
 import { wayToPreviousTalos } from './previousTalos.js';
-import { repairWithoutApi, restartWithData } from './restartAdvice.js';
+import { describeUnavailableVolume } from './unavailableVolume.js';
+import { repairWithoutApi, restartWithData, withLastResort } from './restartAdvice.js';
 import { migrationText, unreachableGroups, wayOutOfGroup } from './sharedOutage.js';
 import { isRecordedAsSafe } from '../dataDisk/custody.js';
 
@@ -83,6 +84,13 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
       ),
     ];
   }),
+  'volume unavailable': {
+    layer: 'disks',
+    tell: (about) => {
+      const place = { vmId: about.node.member.vm?.vmId ?? 0, host: hostOf(about) };
+      return describeUnavailableVolume(nameOf(about), place, valueOf(about.node.vm)!.unavailableVolume!);
+    },
+  },
   'vm missing': down('power', (about) => {
     const gone = goneNodes(about);
     const purpose =
@@ -145,6 +153,10 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
     `${nameOf(about)} is down, because its machine has lost its configuration, and is in maintenance mode.`,
     removalOfEmptyVms(about) ?? repair(about),
   ]),
+  'no gateway': waitingFor('the gateway'),
+  'no name server': waitingFor('the name server'),
+  'no time': waitingFor('the time server'),
+  'no registry': waitingFor('the registry', ' After 20 minutes, Talos tries again only at its next boot.'),
   'machine silent': broken('talos', 'node-unhealthy', (about) => [
     `${nameOf(about)} is down, because its machine does not answer (${whyUnreachable(about)}).`,
     repairOfUnreachable(about),
@@ -156,7 +168,7 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
       ...aboutNode(nameOf(about)),
       message: `The Talos API of ${nameOf(about)} does not answer, although its node is Ready (${whyUnreachable(about)}).`,
       next: person(
-        `Check that this machine reaches port 50000 of ${about.node.member.address}. If it does, restart the machine.`,
+        `Check that this machine reaches port 50000 of ${about.node.member.address}. If it does, restart the machine.\nIf that does not help: ${DEAD_MACHINE}`,
       ),
     }),
   },
@@ -164,12 +176,15 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
     const { etcd } = about.node;
     const { errors, learner } = valueOf(etcd) ?? {};
     const why = etcd && 'trouble' in etcd ? etcd.trouble : errors || (learner ? 'it is a learner' : 'it has no leader');
-    return [`The etcd member of ${nameOf(about)} is not healthy: ${ended(why)}`, repair(about)];
+    return [`The etcd member of ${nameOf(about)} is not healthy: ${ended(why)}${conditionText(about)}`, repair(about)];
   }),
   'api server down': broken('kubernetes', 'api-server-down', (about) => {
     const otherwise = repair(about);
     const text = `If a patch is the cause, correct it and run: ${proxOps('roll')}\n${otherwise.text}`;
-    return [`${nameOf(about)} does not serve the Kubernetes API (${about.node.apiServer}).`, { ...otherwise, text }];
+    return [
+      `${nameOf(about)} does not serve the Kubernetes API (${about.node.apiServer}).${conditionText(about)}`,
+      { ...otherwise, text },
+    ];
   }),
   unregistered: down('kubernetes', () => [
     'its Node was deleted from Kubernetes',
@@ -187,7 +202,7 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
     ];
   }),
   'not ready': broken('kubernetes', 'node-unhealthy', (about) => [
-    `${nameOf(about)} is not Ready${conditionOf(about, 'Ready')}`,
+    `${nameOf(about)} is not Ready${conditionOf(about, 'Ready')}${conditionText(about)}`,
     repair(about),
   ]),
   pressure: broken('kubernetes', 'node-unhealthy', (about) => {
@@ -237,6 +252,22 @@ function broken(
       return { code, ...aboutNode(nameOf(about)), message, next: way };
     },
   };
+}
+
+function waitingFor(what: string, limit = ''): CauseRow<Case> {
+  return broken('talos', 'node-unhealthy', (about) => {
+    const { message, advice } = about.node.condition!;
+    const steps = [
+      `Bring ${what} back, and the machine continues its boot.${limit} A new VM would wait just the same.`,
+      `${advice} If you correct the stack file, run: ${proxOps('roll')}`,
+    ];
+    return [`${nameOf(about)} is down. ${message}`, person(steps.join('\n'))];
+  });
+}
+
+/** What Talos shows about a fault inside the machine, as further sentences. */
+function conditionText({ node: { condition } }: Case): string {
+  return condition ? ` ${condition.message} ${condition.advice}` : '';
 }
 
 function describeManualChange({ obstacle }: Case): RowDetails {
@@ -394,20 +425,29 @@ function repair({ facts, found, node }: Case): WayOut {
       (!valueOf(one.etcd) || having('api server down').some((it) => it.node === one)),
   );
   if (members.length > 1)
-    return person('Fix it, or restart its VM in Proxmox. No node is replaced while two control planes are down.');
+    return person(
+      `Fix it, or restart its VM in Proxmox. No node is replaced while two control planes are down.\nIf that does not help: ${DEAD_MACHINE}`,
+    );
   const due = broken.filter((one) => having(...NEED_NEW_VM).some((it) => it.node === one));
   const chosen = members[0] ?? due.find((one) => one.hasOfflineReplicas) ?? due[0] ?? node;
   const { member: first } = chosen;
   if (first.metal)
-    return command(`see why ${first.name} does not work, which has no VM to replace`, 'health', first.name);
+    return withText(
+      command(`see why ${first.name} does not work, which has no VM to replace`, 'health', first.name),
+      `If you cannot repair it, switch it off, remove it from the stack file, and run: ${proxOps('roll')}`,
+    );
   const isOnly =
     first.role === 'controlplane' && facts.nodes.filter(({ member }) => member.role === 'controlplane').length === 1;
   // Its replacement needs the API server that it would cure.
   if (isOnly && members.includes(chosen))
-    return commandAfter(
-      `${first.name} may only be starting, so try again in two minutes. To read its logs`,
-      'health',
-      first.name,
+    return withLastResort(
+      commandAfter(
+        `${first.name} may only be starting, so try again in two minutes. To read its logs`,
+        'health',
+        first.name,
+      ),
+      facts,
+      chosen,
     );
   const offline = broken.filter((one) => one !== chosen && one.hasOfflineReplicas).map(({ member }) => member.name);
   if (offline.length > 0)
@@ -426,9 +466,13 @@ function repair({ facts, found, node }: Case): WayOut {
     );
   // Its next VM gets etcd from the running one, so it must not be stopped.
   if (isOnly)
-    return withText(
-      command('read its logs', 'health', first.name),
-      'If it hangs, restart its machine. The only control plane cannot be replaced while its kubelet does not answer.',
+    return withLastResort(
+      withText(
+        command('read its logs', 'health', first.name),
+        'If it hangs, restart its machine. The only control plane cannot be replaced while its kubelet does not answer.',
+      ),
+      facts,
+      chosen,
     );
   // Its pods may still write to their volumes.
   const stop = onHost(`replace ${first.name} if you cannot fix it`, guest.host, ['qm', 'stop', guest.vmid]);

@@ -1,5 +1,6 @@
 import { isUuidOf } from '../clients/ownMachine.js';
 import type { WayOut } from '../runtime/findings/finding.js';
+import { OTHER_ADDRESS } from '../runtime/findings/runbooks.js';
 import { aboutNode } from '../runtime/findings/subject.js';
 import { person } from '../runtime/findings/ways.js';
 import { named } from '../runtime/words.js';
@@ -46,7 +47,13 @@ function reserving(facts: DiagnosisFacts): WayOut {
       : `Then restart the machine of ${member.name}, so that it asks again.`;
   });
   const leases = members.length === 1 ? 'Delete any other lease of that address.' : 'Delete their present leases.';
-  return person([`In your DHCP server, reserve ${reservationsOf(members)}. ${leases}`, ...restarts].join('\n'));
+  return person(
+    [
+      `In your DHCP server, reserve ${reservationsOf(members)}. ${leases}`,
+      ...restarts,
+      `If that does not help: ${OTHER_ADDRESS}`,
+    ].join('\n'),
+  );
 }
 
 function reservationsOf(members: Member[]): string {

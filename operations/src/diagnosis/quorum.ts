@@ -12,6 +12,9 @@ import { type DiagnosisFacts, guestOf, type NodeFacts } from './facts.js';
 
 /* No node can be replaced without etcd. So while it has no quorum, the first step is one that needs no Kubernetes API. */
 
+/** The last line of advice for control planes that cannot be replaced. */
+export const FROM_BACKUP = `If that does not help, restore the control planes from a Proxmox backup, or start etcd from a snapshot: ${REBUILD}`;
+
 /** The node has lost its system disk, and with it its copy of etcd. */
 const WITHOUT_DISK: CauseKind[] = ['vm missing', 'host lost', 'no configuration'];
 
@@ -28,7 +31,7 @@ function leavesNoMajority(names: unknown[], facts: DiagnosisFacts): boolean {
   return names.length > 0 && 2 * names.length >= controlPlanes(facts).length;
 }
 
-function isServing(facts: DiagnosisFacts): boolean {
+export function isServing(facts: DiagnosisFacts): boolean {
   const statuses = controlPlanes(facts).flatMap(({ etcd }) => valueOf(etcd) ?? []);
   return 'value' in facts.kubernetes || statuses.some(hasLeader);
 }
@@ -86,7 +89,7 @@ export function describeLostEtcd(facts: DiagnosisFacts, causes: readonly Diagnos
 }
 
 /** It is no command, because a person must choose, and one of the two ways deletes VMs. */
-function rebuilding(facts: DiagnosisFacts, lost: string[]): WayOut {
+export function rebuilding(facts: DiagnosisFacts, lost: string[]): WayOut {
   const survivor = controlPlanes(facts).find(({ etcd }) => valueOf(etcd))?.member.name;
   const rebuild = (file: string): string => proxOps(`rebuild --snapshot ${file}`);
   const { etcdSnapshot: saved } = facts;

@@ -6,6 +6,7 @@ import { readNicAddresses } from '../clients/proxmox/guestAgent.js';
 import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import { optionParts } from '../clients/proxmox/options.js';
 import { guestPath, readPath as readProxmox, readConfig, readTasks } from '../clients/proxmox/reads.js';
+import { storageOfVolume } from '../clients/proxmox/volumes.js';
 import type { Session } from '../clients/session.js';
 import { type CaCertificates, differingCas, readCaCertificates } from '../cluster/caCertificates.js';
 import { isBroken } from '../cluster/nodes.js';
@@ -25,7 +26,9 @@ import {
   type VmFacts,
 } from './facts.js';
 import { isUnreachableVm } from './sharedOutage.js';
-import { readVmDisks, unavailableStorageOf } from './vmDisks.js';
+import { findUnavailableVolume } from './unavailableVolume.js';
+import { readUnmetCondition } from './unmetCondition.js';
+import { readVmDisks } from './vmDisks.js';
 
 type Clients = Pick<Session, 'kubernetes' | 'apiServers' | 'talos' | 'proxmox' | 'linstor'>;
 
@@ -70,35 +73,30 @@ export async function readFacts(
     if (vm) node.vm = vm;
     if (installations?.has(member.name)) node.installed = installations.get(member.name);
     node.reportedAddress = reportedAddress(facts, member, expected);
-    if (!mayRun(facts, node)) return;
+    if (!mayRun(facts, node)) {
+      // The run that has it out of service may wait for this.
+      if (member.isOut && guestOf(facts, member)?.running && !isReady(facts, member))
+        node.condition = await readUnmetCondition(clients.talos, member.address);
+      return;
+    }
     if (member.role === 'controlplane') await readControlPlane(clients, facts, node);
     if (!isSuspect(facts, node)) return;
     const answer = await readCaCertificates(clients.talos, member.address);
     node.machine = answer.machine === 'ours' ? { ...answer, value: differingCas(answer, own) } : answer;
+    if (node.machine.machine === 'ours' && node.machine.value.length === 0)
+      node.condition = await readUnmetCondition(clients.talos, member.address);
     const { uuid } = member;
     if (uuid !== undefined && ['ours', 'in maintenance'].includes(answer.machine))
       node.otherUuid = valueOf(await tryRead(() => otherMachineAt(clients.talos, { ...member, uuid })));
+    const details = valueOf(vm);
+    // A VM that does not respond may hang on the storage of a disk.
+    if (details?.unavailableVolume?.is === 'disk' && isUnreachableVm(facts, node))
+      details.unavailableStorage = storageOfVolume(details.unavailableVolume.volume);
     if (answer.machine !== 'ours' || node.otherUuid !== undefined)
       node.reportedAddress ??= await leasedAddress(clients, facts, member);
   });
-  await Promise.all([readUnreachableVms(clients, facts), readCopies(clients, facts, expected)]);
+  await readCopies(clients, facts, expected);
   return facts;
-}
-
-/** A VM may hang on its storage. If several do not respond, the others show which network works. */
-async function readUnreachableVms({ proxmox }: Clients, facts: DiagnosisFacts): Promise<void> {
-  const [site, silent] = [valueOf(facts.proxmox), facts.nodes.filter((node) => isUnreachableVm(facts, node))];
-  await fewAtOnce(silent.length > 1 ? facts.nodes : silent, async (node) => {
-    const [guest, details] = [guestOf(facts, node.member), valueOf(node.vm)];
-    if (!site || !guest?.running || !details) return;
-    const config = valueOf(await tryRead(() => readConfig(proxmox.writer, { host: guest.host, vmId: guest.vmid })));
-    if (!config) return;
-    const { bridge, tag: vlan } = optionParts(config['net0']);
-    details.network = { bridge, vlan };
-    if (!silent.includes(node)) return;
-    const storage = await unavailableStorageOf(proxmox.writer, site, guest.host, config);
-    if (storage !== undefined) details.unavailableStorage = storage;
-  });
 }
 
 /** A machine that is off has another way out than a replacement. */
@@ -184,11 +182,14 @@ async function readVm({ proxmox }: Clients, facts: DiagnosisFacts, member: Membe
   return tryRead(async () => {
     if (!guest.running)
       return { wasReset: await resetSince('qmstart'), ...(await readVmDisks(proxmox.writer, site, guest)) };
-    const [{ qmpstatus }, wasReset] = await Promise.all([
+    const [{ qmpstatus }, config, wasReset] = await Promise.all([
       readProxmox<{ qmpstatus?: string }>(proxmox.writer, `${guestPath(place)}/status/current`),
+      readConfig(proxmox.writer, place),
       member.role === 'controlplane' ? resetSince('qmdestroy') : undefined,
     ]);
-    return { guestState: qmpstatus, wasReset };
+    const { bridge, tag: vlan } = optionParts(config['net0']);
+    const unavailableVolume = await findUnavailableVolume(proxmox.writer, site, guest.host, config);
+    return { guestState: qmpstatus, wasReset, network: { bridge, vlan }, unavailableVolume };
   });
 }
 

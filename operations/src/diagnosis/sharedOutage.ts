@@ -5,7 +5,7 @@ import { DEAD_MACHINE } from '../runtime/findings/runbooks.js';
 import { person } from '../runtime/findings/ways.js';
 import { named } from '../runtime/words.js';
 import type { RowDetails } from './cause.js';
-import { type DiagnosisFacts, guestOf, type NodeFacts, kubernetesNodeOf } from './facts.js';
+import { awaitsControlPlane, type DiagnosisFacts, guestOf, type NodeFacts, kubernetesNodeOf } from './facts.js';
 import { orReserving } from './otherAddress.js';
 
 /* Several machines rarely break at once. If their host or their network is the cause, a new VM there would not respond either. */
@@ -32,7 +32,8 @@ const SCOPES: (keyof Connection)[][] = [['host'], ['host', 'bridge'], ['host', '
 export function isUnreachableVm(facts: DiagnosisFacts, node: NodeFacts): boolean {
   const { member, machine, reportedAddress, installed } = node;
   const reason = installed ?? reportedAddress ?? valueOf(node.vm)?.unavailableStorage;
-  const isUnexplained = !member.isOut && reason === undefined && !isReady(facts, node);
+  const isUnexplained =
+    !member.isOut && reason === undefined && !isReady(facts, node) && !awaitsControlPlane(facts, node);
   return machine?.machine === 'silent' && isUnexplained && guestOf(facts, member)?.running === true;
 }
 

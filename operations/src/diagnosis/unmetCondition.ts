@@ -2,14 +2,11 @@ import { randomBytes } from 'node:crypto';
 import { parseArp } from '../clients/neighbours.js';
 import type { Talos } from '../clients/talos.js';
 import { messageOf } from '../runtime/errors.js';
+import { OUTSIDE_KINDS, type OutsideKind } from '../runtime/findings/causeKinds.js';
 import { tryRead, valueOf } from '../runtime/read.js';
 import { named } from '../runtime/words.js';
 
 /* Why a machine answers, but does not finish its boot. Talos names only the symptom, such as "kubelet not running". */
-
-/** A new VM, a restart or another release would wait for these just the same. */
-const OUTSIDE = ['no gateway', 'no name server', 'no time', 'no registry'] as const;
-export type OutsideKind = (typeof OUTSIDE)[number];
 
 export interface UnmetCondition {
   kind: OutsideKind | 'no such image' | 'service crashes' | 'waits for disk';
@@ -21,7 +18,7 @@ export interface UnmetCondition {
 
 /** Whether the machine waits for something outside it, so that neither its VM nor its release is at fault. */
 export function isOutside(condition: UnmetCondition | undefined): condition is UnmetCondition & { kind: OutsideKind } {
-  return OUTSIDE.some((kind) => kind === condition?.kind);
+  return OUTSIDE_KINDS.some((kind) => kind === condition?.kind);
 }
 
 interface Machine {
@@ -136,7 +133,7 @@ async function crashOf({ talos, address }: Machine, service: string): Promise<Un
   return {
     kind: 'service crashes',
     message: `The ${service} service ends after each start (${state.slice(-LONGEST_QUOTE)}).`,
-    advice: `Check ${service === 'kubelet' ? 'talos.kubelet and talos.patches' : 'talos.patches'}.`,
+    advice: `If it has never run with these settings, check ${service === 'kubelet' ? 'talos.kubelet and talos.patches' : 'talos.patches'}.`,
   };
 }
 

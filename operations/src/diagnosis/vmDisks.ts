@@ -5,6 +5,7 @@ import { type GuestConfig, readConfig, type Reader } from '../clients/proxmox/re
 import { ProxmoxError } from '../clients/proxmox/request.js';
 import { isProvenMissing, storageOfVolume } from '../clients/proxmox/volumes.js';
 import { onError } from '../runtime/errors.js';
+import { findUnavailableVolume, type UnavailableVolume } from './unavailableVolume.js';
 
 /** Why a VM that is off cannot start. */
 export interface VmDisks {
@@ -19,6 +20,8 @@ export interface VmDisks {
   };
   /** A storage with one of its disks. What is on it may still exist. Also read for a running VM that does not respond. */
   unavailableStorage?: string;
+  /** Any other reason why it could not start, also while it runs. */
+  unavailableVolume?: UnavailableVolume | undefined;
 }
 
 /** Empty for a VM that runs, and for all that Proxmox does not prove. Never throws a ProxmoxError. */
@@ -30,8 +33,8 @@ export async function readVmDisks(api: Reader, site: ProxmoxSite, guest: SiteGue
   const config = await readConfig(api, { host, vmId }).catch(unknown);
   if (!config || config.lock !== undefined) return {};
   const attached = Object.keys(config).filter((key) => isAttachedDisk(config, key));
-  const unavailableStorage = await unavailableStorageOf(api, site, host, config);
-  if (unavailableStorage !== undefined) return { unavailableStorage };
+  const unavailableVolume = await findUnavailableVolume(api, site, host, config);
+  if (unavailableVolume?.is === 'disk') return { unavailableStorage: storageOfVolume(unavailableVolume.volume) };
   const system = systemDiskOf(config, vmId);
   const isLost = system === undefined || (await isProvenMissing(api, host, system).catch(unknown));
   const own = ownDisks(config, vmId);
@@ -41,25 +44,10 @@ export async function readVmDisks(api: Reader, site: ProxmoxSite, guest: SiteGue
   const drives = Object.fromEntries(lost.map(({ key }) => [key, String(config[key])]));
   const dataVolumes = lost.flatMap(({ volume }) => (volume === system ? [] : volume));
   return {
+    ...(unavailableVolume && { unavailableVolume }),
     ...(isLost && { lacksSystemDisk: true }),
     ...(dataVolumes.length > 0 && { lostData: { dataVolumes, drives, isEmpty: lost.length === own.length } }),
   };
-}
-
-/** A storage with one of the VM's disks that its host cannot use. Never throws a ProxmoxError. */
-export async function unavailableStorageOf(
-  api: Reader,
-  { storages }: ProxmoxSite,
-  host: string,
-  config: GuestConfig,
-): Promise<string | undefined> {
-  const attached = Object.keys(config).filter((key) => isAttachedDisk(config, key));
-  for (const volume of attached.flatMap((key) => fileIn(config[key]) ?? [])) {
-    const storage = storages.find((one) => one.host === host && one.name === storageOfVolume(volume));
-    // After the boot of a host, the list calls its storages unavailable for some seconds.
-    if (storage?.available === false && !(await isReadable(api, host, volume))) return storage.name;
-  }
-  return undefined;
 }
 
 function isAttachedDisk(config: GuestConfig, key: string): boolean {
@@ -71,12 +59,4 @@ function systemDiskOf(config: GuestConfig, vmId: number): string | undefined {
   const order = [...(optionParts(config['boot'])['order'] ?? '').split(';'), String(config['bootdisk'])];
   const first = order.find((key) => isAttachedDisk(config, key));
   return first === undefined ? ownDisks(config, vmId)[0]?.volume : fileIn(config[first]);
-}
-
-/** A token that may not see the volume says nothing about its storage. */
-function isReadable(api: Reader, host: string, volume: string): Promise<boolean> {
-  return isProvenMissing(api, host, volume).then(
-    () => true,
-    onError([ProxmoxError], (error) => (error as ProxmoxError).status === 403),
-  );
 }

@@ -19,7 +19,7 @@ import { stepKeepsDisk } from '../storageSteps/stepFate.js';
 import { refuseOtherMachine, refuseProtectedVm } from '../vm/plannedVm.js';
 import { checkCluster } from './checkCluster.js';
 import { refuseCopiesOnOneHost } from './oneHost.js';
-import { refuseImpossibleVm } from './possibleVm.js';
+import { refuseImpossibleVm, refuseUnstartableVm } from './possibleVm.js';
 
 /** What is known about a node that is about to be drained. */
 export interface LeavingNode {
@@ -46,6 +46,7 @@ interface NodeRule {
 }
 
 const deletesVm = ({ hasVm, ctx }: LeavingNode): boolean => hasVm && !ctx.keepsVm;
+const restartsVm = ({ hasVm, ctx }: LeavingNode): boolean => hasVm && (ctx.stopsVm === true || ctx.host !== undefined);
 
 /**
  * The first rule that refuses ends the step. Those about the VM come first: after the drain, its deletion could fail, or hit
@@ -72,9 +73,10 @@ export const NODE_RULES: NodeRule[] = [
       find: ({ host = '', settings }, proxmox) => cephBeforeHostDrain(proxmox, host, settings),
     },
   },
+  { beforeNode: restartsVm, refuse: refuseUnstartableVm },
   // The HA manager may die hours into a rollout, and the drained node would then wait for it.
   {
-    beforeNode: ({ hasVm, ctx }) => hasVm && (!ctx.keepsVm || ctx.stopsVm === true || ctx.host !== undefined),
+    beforeNode: (node) => deletesVm(node) || restartsVm(node),
     refuse: async ({ session, node }) => refuseBlockers(await haManagerFindings(session.proxmox, [node])),
     beforeRun: {
       concerns: (change) => !change.metal && (replacesVm(change) || ['remove', 'restart'].includes(change.action)),

@@ -6,6 +6,7 @@ import { eachDisk, keyOf, slotAt } from '../clients/diskSlots.js';
 import { checkHandOver, checkOwnedDisk } from '../dataDisk/handOver.js';
 import { proxmoxCause } from '../diagnosis/causes.js';
 import { causeFindings } from '../diagnosis/gates.js';
+import { describeUnavailableVolume, findUnavailableVolume } from '../diagnosis/unavailableVolume.js';
 import type { VmNeeds } from '../runtime/contract/contract.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { refuseBlockers } from '../runtime/findings/finding.js';
@@ -66,6 +67,18 @@ export async function refuseClosedGate({ session, node }: Step): Promise<Proxmox
   const causes = [proxmoxCause({ value: site }) ?? []].flat();
   refuseBlockers(causeFindings(causes, { command: 'roll', changes: [{ name: node.name }] }), { next: 'retry' });
   return site;
+}
+
+/**
+ * Call before a VM is stopped that must start again. One that is off loses nothing by that.
+ * @throws PreconditionFailed. @throws ProxmoxError if Proxmox cannot show it.
+ */
+export async function refuseUnstartableVm({ session: { proxmox }, node }: Step): Promise<void> {
+  const [vm, site] = await Promise.all([proxmox.vm(node.vmId), proxmox.site()]);
+  const found = vm?.config && (await findUnavailableVolume(proxmox.writer, site, vm.host, vm.config));
+  if (!vm || !found || (await proxmox.isOff(node.vmId))) return;
+  const details = describeUnavailableVolume(node.name, { vmId: node.vmId, host: vm.host }, found);
+  refuseBlockers([{ ...details, severity: 'blocker', topic: 'proxmox', node: node.name }], { next: 'retry' });
 }
 
 /** The figures in the cluster's list are some seconds old, and the other VMs may fill a thin pool in that time. */

@@ -78,6 +78,8 @@ function needsOf(change: NodeChange): ChangeRequirement[] {
     vm: keepsVm(change),
     // Other hardware may be what lets its VM start.
     machine: keepsVm(change) && !change.keepsConfiguration,
+    'vm start': change.action === 'restart',
+    outside: change.keepsSettings === true && change.action !== 'remove' && isDrained(change),
     'same node': keepsVm(change) && change.action !== 'apply',
     'same address': change.action !== 'remove' && (change.vmAddress ?? change.address) === change.address,
     deletion: replacesVm(change) && !change.metal,

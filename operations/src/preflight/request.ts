@@ -34,6 +34,8 @@ export interface NodeChange extends WithAction {
   ignoresStackFile?: true;
   /** It gets no other machine configuration. */
   keepsConfiguration?: true;
+  /** It gets only another release or image, or a new VM on request. */
+  keepsSettings?: true;
   /** Its VM no longer exists, and no run has deleted it. */
   isVmGone?: true;
   /** Ask `plannedFate` what happens to it. Absent: it has none. */

@@ -152,6 +152,7 @@ export class Machines {
   configure(vm: Vm, node: NonNullable<Vm['node']>): void {
     vm.node = node;
     vm.stage = 'installing';
+    this.outside.forgetImages(vm);
     this.later(vm, INSTALLS, () => this.run(vm));
   }
 
@@ -268,8 +269,7 @@ export class Machines {
   private run(vm: Vm): void {
     const { node } = vm;
     if (!node || vm.isUnplugged) return;
-    const isNew = vm.stage === 'installing';
-    vm.stage = this.outside.holdsBack(vm, isNew) ? 'installing' : 'running';
+    vm.stage = this.outside.holdsBack(vm) ? 'installing' : 'running';
     if (vm.stage !== 'running') return;
     if (node.role === 'controlplane' && !vm.hasOldEtcd)
       this.etcd.start({ name: node.name, address: vm.address, disk: vm.copyOf ?? vm.generation });

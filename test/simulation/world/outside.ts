@@ -18,7 +18,7 @@ export class Outside {
   private lost: OutsideService | undefined;
   /** With the boot in which each began to wait. */
   private readonly waiting = new Map<Vm, string>();
-  private readonly hasImages = new WeakSet<Vm>();
+  private readonly lacksImages = new WeakSet<Vm>();
   configurationOf: (vm: Vm) => string = () => '';
 
   constructor(private readonly resume: (vm: Vm) => void) {}
@@ -32,19 +32,24 @@ export class Outside {
     for (const vm of [...this.waiting.keys()]) this.tryAgain(vm);
   }
 
+  /** Call for a machine with an empty disk. */
+  forgetImages(vm: Vm): void {
+    this.lacksImages.add(vm);
+  }
+
   /** Call when the machine has got another configuration. */
   tryAgain(vm: Vm): void {
     if (this.waits(vm)) this.resume(vm);
   }
 
-  /** Call when the machine would start its services. @param isNew it has just got its first configuration. */
-  holdsBack(vm: Vm, isNew: boolean): boolean {
+  /** Call when the machine would start its services. */
+  holdsBack(vm: Vm): boolean {
     const lacks = this.lackOf(vm);
-    const isHeld = lacks !== undefined && (lacks !== 'registry' || (isNew && !this.hasImages.has(vm)));
+    const isHeld = lacks !== undefined && (lacks !== 'registry' || this.lacksImages.has(vm));
     if (isHeld) this.waiting.set(vm, vm.bootId);
     else {
       this.waiting.delete(vm);
-      this.hasImages.add(vm);
+      this.lacksImages.delete(vm);
     }
     return isHeld;
   }

@@ -3,7 +3,7 @@ import { writeTo } from '../../clients/talosWrites.js';
 import { isOnlyControlPlane } from '../../etcd/onlyControlPlane.js';
 import { checkBeforeStop } from '../inPlace/beforeStop.js';
 import { plannedRebootMode, rebootMachine, whileTalosIsUnreachable } from '../../node/reboots.js';
-import { refuseClosedGate } from '../../lifecycle/possibleVm.js';
+import { refuseClosedGate, refuseUnstartableVm } from '../../lifecycle/possibleVm.js';
 import { requireLease } from '../../lease/rolloutLease.js';
 import { expectWithin, type Step } from '../../step/step.js';
 import { powerOff, powerOn } from '../../vm/machinePower.js';
@@ -44,6 +44,7 @@ export async function checkBeforeRestart(step: Step, next: VmOptions | undefined
   if (await waitForVmLock(step)) await checkBeforeStop(step);
   await refuseClosedGate(step);
   await refuseAbsentDevices(step, next);
+  await refuseUnstartableVm(step);
 }
 
 /** False while the VM is locked, and if a person has allowed Proxmox to change its memory or its CPUs while it runs. */

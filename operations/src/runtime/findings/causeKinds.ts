@@ -4,16 +4,21 @@
 export const LAYERS = ['proxmox', 'host', 'vm', 'disks', 'power', 'talos', 'etcd', 'kubernetes'] as const;
 export type SystemLayer = (typeof LAYERS)[number];
 
+/** What a machine needs from outside. A new VM, a restart or another release would wait for it just the same. */
+export const OUTSIDE_KINDS = ['no gateway', 'no name server', 'no time', 'no registry'] as const;
+export type OutsideKind = (typeof OUTSIDE_KINDS)[number];
+
 export type NodeKind =
   | `host ${'changed' | 'statistics' | 'removed' | 'lost' | 'offline' | 'silent'}`
   | `vm ${'changed' | 'missing' | 'paused' | 'hibernates' | 'stopped'}`
   | `disk ${'changed' | 'lost'}`
-  | 'storage unavailable'
+  | `${'storage' | 'volume'} unavailable`
   | 'etcd too old'
   | `release ${'does not boot' | 'reverted'}`
   | 'other address'
   | 'other authorities'
   | 'no configuration'
+  | OutsideKind
   | 'machine silent'
   | 'talos silent'
   | 'etcd member down'

@@ -180,6 +180,7 @@ export const BLOCKER_CODES = {
   'vm-id-refused': 'The datacenter option `next-id` of Proxmox does not allow the id of a new VM.',
   'vm-id-reused': 'The VM id of a node now belongs to another guest.',
   'vm-locked': 'A VM has a lock in Proxmox.',
+  'vm-cannot-start': 'A volume that a VM names is not available, so Proxmox would not start that VM.',
   'vm-missing': 'The VM of a node is gone, and this run gives the node a new one, or removes it.',
   'vm-missing-in-place': 'The VM of a node is gone, but its change needs that VM.',
   'vm-moved': 'A VM was migrated to another host than the stack file names.',

@@ -4,6 +4,7 @@ import { packagePath } from '../files/packagePath';
 const section = (title: string): string => `${packagePath('docs/outages.md')}, '${title}'`;
 
 export const DEAD_MACHINE = section('A machine is dead');
+export const OTHER_ADDRESS = section('A node has another address');
 export const DEAD_DISK = section('A disk has died');
 export const DEAD_HOST = section('A Proxmox host is dead');
 export const LOST_STATE = section('The state is damaged or lost');

@@ -67,6 +67,7 @@ const REFUSING: Partial<Record<CauseKind, string[]>> = {
   'no third vote': DRAINING,
   'host statistics': [],
   'host silent': [],
+  'volume unavailable': [],
   'etcd nearly full': [],
   'other authorities': [...DRAINING, 'up', 'abort'],
   'state outdated': ['up', 'roll', 'reboot', 'rollback', 'abort'],

@@ -5,6 +5,7 @@ import type { EtcdStatus } from '@prox-ops/operations/clients/talosOutput';
 import type { CauseKind } from '@prox-ops/operations/runtime/findings/causeKinds';
 import { createAuthority, issue } from '../../../../lab/world/certificates.js';
 import type { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
+import type { OutsideService } from '../../../simulation/world/outside';
 import type { Session } from '../../../simulation/world/session';
 import type { Vm } from '../../../simulation/world/vm';
 
@@ -121,6 +122,22 @@ function hang(vm: Vm, machines: Machines): void {
   machines.reboot(vm);
   vm.broken = 'boot';
 }
+
+/** The nodes boot while they cannot reach this. Only a new machine needs a registry. */
+const without = (service: OutsideService): Trouble => ({
+  node: 'w2',
+  make: async (site, nodes) => {
+    const { machines } = site.site.world;
+    machines.outside.lose(service);
+    await site.inProxmox(() => {
+      for (const vm of nodes.map((node) => machines.of(node)!)) {
+        machines.outside.forgetImages(vm);
+        machines.reboot(vm);
+      }
+    });
+    return () => machines.outside.restore();
+  },
+});
 
 const onHosts = (...acts: ('killHost' | 'removeHost' | 'removeHostFolder')[]): Trouble => ({
   node: 'w2',
@@ -255,6 +272,13 @@ export const TROUBLES: Record<CauseKind, Trouble> = {
       return site.inProxmox(() => hostsOf(nodes).forEach((host) => byHand.failStorage(host, storage)));
     },
   },
+  'volume unavailable': {
+    node: 'w2',
+    make: ({ proxmox }, nodes) =>
+      nodes.forEach(
+        (node) => (proxmox.site.vms.find(vmIdOf(node))!.config['ide0'] = 'local:iso/deleted.iso,media=cdrom'),
+      ),
+  },
   'vm missing': inProxmox('w2', 'qm stop ID', 'qm destroy ID'),
   'vm paused': inProxmox('w2', 'qm suspend ID'),
   'vm hibernates': inProxmox('w2', 'qm suspend ID --todisk 1'),
@@ -290,6 +314,10 @@ export const TROUBLES: Record<CauseKind, Trouble> = {
     'w2',
     (vm, machines) => (machines.reboot(vm), Object.assign(vm, { stage: 'maintenance', bootId: 'wiped' })),
   ),
+  'no gateway': without('gateway'),
+  'no name server': without('name server'),
+  'no time': without('time'),
+  'no registry': without('registry'),
   'machine silent': inMachine('w2', hang),
   'talos silent': {
     node: 'c2',

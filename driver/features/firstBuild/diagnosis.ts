@@ -1,0 +1,1 @@
+export { type JoinProgress as Diagnosis, readJoinProgress as diagnoseJoin } from './machines';

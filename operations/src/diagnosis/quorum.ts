@@ -27,7 +27,7 @@ function controlPlanes({ nodes }: DiagnosisFacts): NodeFacts[] {
   return nodes.filter(({ member }) => member.role === 'controlplane');
 }
 
-function leavesNoMajority(names: unknown[], facts: DiagnosisFacts): boolean {
+export function leavesNoMajority(names: unknown[], facts: DiagnosisFacts): boolean {
   return names.length > 0 && 2 * names.length >= controlPlanes(facts).length;
 }
 

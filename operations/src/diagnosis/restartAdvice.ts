@@ -2,7 +2,8 @@ import type { WayOut } from '../runtime/findings/finding.js';
 import { command, commandAfter, onHost, person, withText } from '../runtime/findings/ways.js';
 import { named } from '../runtime/words.js';
 import { type DiagnosisFacts, guestOf, type NodeFacts } from './facts.js';
-import { FROM_BACKUP, isServing, rebuilding } from './quorum.js';
+import { FROM_BACKUP, isServing, leavesNoMajority, rebuilding } from './quorum.js';
+import { isOutside } from './unmetCondition.js';
 
 /* A broken node usually gets a new VM. In these cases it cannot, so the advice is to restart its machine. */
 
@@ -20,13 +21,15 @@ export function repairWithoutApi(facts: DiagnosisFacts, node: NodeFacts): WayOut
 }
 
 /** A log only explains, and a restart may change nothing. So such advice ends with what follows then. */
-export function withLastResort(way: WayOut, facts: DiagnosisFacts, { member, machine, etcd }: NodeFacts): WayOut {
+export function withLastResort(way: WayOut, facts: DiagnosisFacts, { member, etcd }: NodeFacts): WayOut {
   const lacksEtcd = (one: NodeFacts['etcd']): boolean => one !== undefined && !('value' in one);
   if (member.role === 'worker' || (lacksEtcd(etcd) && isServing(facts) && !('value' in facts.kubernetes)))
     return withText(way, 'If that does not help, replace it as soon as the Kubernetes API is back.');
   // Only a machine that answers shows that its etcd is at fault, and not the network.
-  if (isServing(facts) || !lacksEtcd(etcd) || machine?.machine !== 'ours') return withText(way, FROM_BACKUP);
-  const broken = facts.nodes.filter((one) => lacksEtcd(one.etcd) && one.machine?.machine === 'ours');
+  const broken = facts.nodes.filter(
+    (one) => lacksEtcd(one.etcd) && one.machine?.machine === 'ours' && !isOutside(one.condition),
+  );
+  if (isServing(facts) || !leavesNoMajority(broken, facts)) return withText(way, FROM_BACKUP);
   const { text } = rebuilding(facts, broken.map((one) => one.member.name).sort());
   return withText(way, `If that does not help, the data of etcd may be damaged, and must come from a backup.\n${text}`);
 }

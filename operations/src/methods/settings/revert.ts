@@ -4,6 +4,7 @@ import { holds } from '../../clients/kubernetesObjects.js';
 import { writeTo } from '../../clients/talosWrites.js';
 import { readNode } from '../../node/cordon.js';
 import { renewDnsPods } from '../../drain/stayingPods.js';
+import { refuseUnstartableVm } from '../../lifecycle/possibleVm.js';
 import { checkBeforeStop } from '../inPlace/beforeStop.js';
 import type { NodeSteps } from '../../lifecycle/nodeSteps.js';
 import { startKeptVm } from '../../lifecycle/stoppedVm.js';
@@ -76,7 +77,8 @@ function awaitStaticPods(step: Step): Promise<void> {
 async function restoreVm(steps: NodeSteps, { vm, restarts }: Undo, { updateVm }: PreviousSettings): Promise<void> {
   if (vm === undefined) return;
   if (restarts) await drainAgain(steps);
-  await steps.withoutLease(NAME, (step) => {
+  await steps.withoutLease(NAME, async (step) => {
+    if (restarts) await refuseUnstartableVm(step);
     step.report('its VM gets its previous settings');
     return (restarts ? restartVm : whileHeld)(step, () => updateVm(vm));
   });

@@ -17,11 +17,10 @@ import { namesInProgress } from '../common/namesInProgress';
 import { isOtherRunActive, leaseIn, readLease, tryReadLease, type Asker } from '../common/lease';
 import { Restorable, removedNode } from './restorable';
 import { exitCodeOf, type Result } from '../common/outcome';
-import { progressIn, type NodeProgress } from '../node/progress';
+import { isBeingReplaced, nodeStage, type NodeStage, type Stage } from '../node/stage';
 import { runningNode } from '../node/runningNode';
 import { type NodeUpdateOptions, withPermissions } from '../common/update';
 import { toRestore } from '../../plan/permissions';
-import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import { lacksVm, withoutSystemDisk } from '@prox-ops/operations/diagnosis/facts';
 
 export { namesInProgress };
@@ -63,7 +62,7 @@ export async function resumeNodesInProgress(
   const state = await readState(run.stack);
   const first: PlannedNode[] = [];
   for (const name of namesInProgress(lease, state.halfReplacedNodes()))
-    if (!batch.includes(name)) first.push(...(await resumeNode(run, progressIn(state, name), nodes)));
+    if (!batch.includes(name)) first.push(...(await resumeNode(run, nodeStage(state, lease, name), nodes)));
   const others = nodes.filter((node) => !first.includes(node));
   return [
     ...first,
@@ -72,30 +71,22 @@ export async function resumeNodesInProgress(
 }
 
 /** Gives the recovery table the facts about a node, and does what it decides. @returns the changes that must come first. */
-async function resumeNode(run: NodeUpdateOptions, found: NodeProgress, nodes: PlannedNode[]): Promise<PlannedNode[]> {
+async function resumeNode(run: NodeUpdateOptions, found: NodeStage, nodes: PlannedNode[]): Promise<PlannedNode[]> {
   const { stack, log } = run;
   const { name } = found;
   // A node may be in the list several times. Only its first change of release moves, with the settings before it.
-  const own = nodes.filter((one) => one.name === name);
-  const node = own.find((one) => !changesSettings(one));
-  const due = name in (await stackConfig(stack)).nodes ? nextFor(found, node, nodes) : 'removal';
+  const changes = nodes.filter((one) => one.name === name);
+  const change = changes.find((one) => !changesSettings(one));
   const method = new Restorable(run, name);
-  // The VM of a node that is replaced or removed may have been stopped on purpose.
-  const keepsVm = !found.isHalfReplaced && due !== 'removal' && due !== 'other change';
-  if (keepsVm && !isOtherRunActive(run, await tryReadLease(stack)))
-    await method.startKeptVm().catch(failAs([StepError], ExitCode.outOfService, (why) => stillOut(name, why)));
-  const startsOver = due === 'same change' && node && !found.isHalfReplaced && (await method.needsOwnDefault(node));
-  const next = startsOver ? undefined : due;
-  const mayWait = next === 'same change' && node?.action === 'replace' && !found.isPastLastCheck;
-  const hasOldConfiguration = mayWait && (await method.hasOldConfiguration(found));
-  const facts: RecoveryFacts = { ...(await method.inspect()), cause: 'resume', next, hasOldConfiguration };
+  const { isFirst, ...plan } = await planResume(run, method, found, change, nodes[0]);
+  const facts: RecoveryFacts = { ...(await method.inspect()), cause: 'resume', ...plan };
   const { action } = decideRecovery(name, facts);
   if (action === 'restore') {
-    const why = hasOldConfiguration ? ' with an old machine configuration' : '';
+    const why = plan.hasOldConfiguration ? ' with an old machine configuration' : '';
     log.reconciled(`${name} was left in progress${why}: returning it to service`);
     try {
       // Fails at once if its machine is off.
-      if (!found.isHalfReplaced) await runningNode(stack, name);
+      if (!isBeingReplaced(found)) await runningNode(stack, name);
       await method.restore();
     } catch (error) {
       if (decideRecovery(name, { ...facts, restoreFailed: true }).action === 'hold')
@@ -103,16 +94,44 @@ async function resumeNode(run: NodeUpdateOptions, found: NodeProgress, nodes: Pl
       log.progress(messageOf(error), name);
     }
   }
-  return node && (action === 'finish' || next === 'other change' || startsOver)
-    ? own.slice(0, own.indexOf(node) + 1)
-    : [];
+  return change && (action === 'finish' || isFirst) ? changes.slice(0, changes.indexOf(change) + 1) : [];
 }
 
-/** A replacement continues only if the run begins with it. If only the lease has the node, it was changed in place. */
-function nextFor(found: NodeProgress, node: PlannedNode | undefined, [first]: PlannedNode[]): RecoveryFacts['next'] {
-  if (found.isHalfReplaced) return found.name === first?.name ? 'same change' : undefined;
-  return node && (node.action === 'upgrade' || node.action === 'kubernetes' ? 'same change' : 'other change');
+/** What a run does next with a node that it has found out of service. */
+interface ResumePlan extends Pick<RecoveryFacts, 'next' | 'hasOldConfiguration'> {
+  /** Its change comes first also if the node is restored before that. */
+  isFirst?: true;
 }
+
+/** Also starts a VM that the node keeps. @param change that of the node in this run. @param first that of any node. */
+async function planResume(
+  run: NodeUpdateOptions,
+  method: Restorable,
+  found: NodeStage,
+  change: PlannedNode | undefined,
+  first: PlannedNode | undefined,
+): Promise<ResumePlan> {
+  const { name, stage } = found;
+  if (!(name in (await stackConfig(run.stack)).nodes)) return { next: 'removal' };
+
+  if (isBeingReplaced(found)) {
+    // A replacement continues only if the run begins with it.
+    if (name !== first?.name) return {};
+    const mayWait = change?.action === 'replace' && !AFTER_LAST_CHECK.includes(stage);
+    return { next: 'same change', hasOldConfiguration: mayWait && (await method.hasOldConfiguration(found)) };
+  }
+
+  // Only the lease has the node, so it was changed in place. If it now gets a new VM, the old one may be off on purpose.
+  if (change && change.action !== 'upgrade' && change.action !== 'kubernetes')
+    return { next: 'other change', isFirst: true };
+  if (!isOtherRunActive(run, await tryReadLease(run.stack)))
+    await method.startKeptVm().catch(failAs([StepError], ExitCode.outOfService, (why) => stillOut(name, why)));
+  if (!change) return {};
+  return (await method.needsOwnDefault(change)) ? { isFirst: true } : { next: 'same change' };
+}
+
+/** From its last check until its next VM is Ready, a node cannot serve as it is. */
+const AFTER_LAST_CHECK: Stage[] = ['pastLastCheck', 'vmGone', 'vmForgotten', 'unjoined'];
 
 /** Nodes that an interrupted run has left without the new VM that they need: `--replace` has asked for it, or the old one is gone. */
 export function stillRequested(run: Asker, context: RolloutContext): string[] {
@@ -121,22 +140,25 @@ export function stillRequested(run: Asker, context: RolloutContext): string[] {
   const { config, state } = context;
   const diskless = withoutSystemDisk(context.machines?.facts);
   const isGone = (name: string): boolean => {
-    const { ready, hasVm } = progressIn(state, name);
-    const node = ready?.inputs.node as NodeTarget | undefined;
-    return hasVm && node !== undefined && !node.metal && (lacksVm(siteIn(context), node) || diskless.includes(name));
+    const node = nodeStage(state, lease, name).joined?.node;
+    return (
+      state.hasVm(name) &&
+      node !== undefined &&
+      !node.metal &&
+      (lacksVm(siteIn(context), node) || diskless.includes(name))
+    );
   };
   const requested = left.filter(({ node, wantsNewVm }) => wantsNewVm === true || isGone(node));
   const names = new Set([...requested.map(({ node }) => node), ...state.halfReplacedNodes().filter(isGone)]);
-  return [...names].filter((name) => name in config.nodes && !progressIn(state, name).hasUnjoinedVm);
+  return [...names].filter((name) => name in config.nodes && nodeStage(state, lease, name).stage !== 'unjoined');
 }
 
 /** The members of an interrupted batch that cannot return to service on their old VMs. */
 export function unfinishedOfBatch(context: RolloutContext): string[] {
   const lease = leaseIn(context);
-  return (lease?.batch ? namesInProgress(lease) : []).filter((name) => {
-    const { hasVm, isPastLastCheck } = progressIn(context.state, name);
-    return !hasVm || isPastLastCheck;
-  });
+  return (lease?.batch ? namesInProgress(lease) : []).filter((name) =>
+    AFTER_LAST_CHECK.includes(nodeStage(context.state, lease, name).stage),
+  );
 }
 
 /** Nodes whose change of settings an earlier run has left unfinished. */

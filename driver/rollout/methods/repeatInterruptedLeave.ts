@@ -1,64 +1,89 @@
-import { repeatLeave } from '@prox-ops/operations/lifecycle/interrupted';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
-import { runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';
+import { runContext, runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';
+import { STEP } from '@prox-ops/operations/runtime/contract/table';
 import { provideHolders } from '@prox-ops/operations/storageSteps/dataDisks';
 import { refuseAbsentDevices } from '@prox-ops/operations/preflight/rules/proxmox/hostDevices';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { StepError } from '@prox-ops/operations/runtime/errors';
-import { runningCommand } from '@prox-ops/operations/runtime/findings/remedy';
 import { type NodePlan, targetOf } from '../../../config/plan';
 import { vmNeedsOf, vmHardware } from '../../../config/machines/vmHardware';
-import { CONFIGURATION_TYPE, DATA_DISK_TYPE, type StackState } from '../../engine/state/state';
+import { DATA_DISK_TYPE, type StackState } from '../../engine/state/state';
 import { recordLeft } from '../../engine/repairs/repairs';
-import { CommandError, ExitCode } from '../../run/exit';
+import { ExitCode, failAs } from '../../run/exit';
 import type { PlannedNode } from '../../plan/rollPlan';
 import type { PhaseTracker } from '../node/phaseTracker';
 import { stepOptions } from '../node/procedureRun';
-import { readProgress, type NodeProgress } from '../node/progress';
-import { inputsFromState, nodeInputs } from '../node/runningNode';
+import type { NodeStage } from '../node/stage';
+import { inputsFromState, nodeInputs, readStage } from '../node/runningNode';
 import type { NodeUpdateOptions } from '../common/update';
 import { plannedFate } from '@prox-ops/operations/preflight/rules/storage/plannedFate';
+import { repeatLeave } from '@prox-ops/operations/lifecycle/interrupted';
 
-/**
- * Call before an update that replaces a VM. The engine skips the leave steps that an earlier update has deleted and not
- * recreated: after a failed join, all of them. By now, the node may have pods, data and an etcd member again.
- * @throws StepError when the VM must not be deleted now.
+/*
+ * The engine runs a leave step when it deletes that step's resource, so it runs each one only once. After an interrupted
+ * update, the node may have pods, data and an etcd member again, and the next update would delete its VM unguarded. So the
+ * driver first runs the steps that the engine will skip.
  */
+
+/** Call before an update that replaces a VM. @throws StepError when the VM must not be deleted now. */
 export async function repeatLeftSteps(
   run: NodeUpdateOptions,
   change: PlannedNode,
   tracker: PhaseTracker,
 ): Promise<void> {
   const { stack, log } = run;
-  const [name, fate] = [change.name, plannedFate(change)];
-  const progress = await readProgress(stack, name);
-  const { state, resources, leftSteps, hasVm } = progress;
+  const found = await readStage(stack, change.name);
+  const { name, stage, state, leftSteps, configuration } = found;
   if (leftSteps.length === 0) return;
   const { config, inputs, planned } = await nodeInputs(stack, name, state);
-  const successor = targetOf(planned);
-  const node = ownerOfVm(progress) ?? inputs.node;
-  const hadDataDisk = resources.some(({ type }) => type === DATA_DISK_TYPE);
-  const wantsDataDisk = hadDataDisk && planned.dataDisks.length > 0 && node.host === planned.host;
+  const node = ownerOfVm(found) ?? inputs.node;
+  // The steps allow what only a run may do if they find its settings in their environment, as they do in an update.
   const options = stepOptions(run, name, tracker);
-  const command = runningCommand(options.deps?.env);
-  const env = {
-    ...options.deps?.env,
-    ...runEnvironment({
-      command,
-      ...(run.goneNodes && { goneNodes: run.goneNodes }),
-      steps: { settings: inputs.settings },
-    }),
-  };
-  const steps = new NodeSteps({ ...inputs, node }, { ...options, deps: { ...options.deps, env } });
-  if (fate === 'follows' && hasVm) await provideMissingHolders(steps, state, planned);
-  // Only steps that the engine runs know the devices of the next VM.
-  const next = plannedOptions(vmHardware(config, planned));
-  if (hasVm) await steps.withoutLease('preflight', (step) => refuseAbsentDevices({ ...step, node: successor }, next));
+  const context = runEnvironment({ ...runContext(options.deps?.env), steps: { settings: inputs.settings } });
+  const deps = { ...options.deps, env: { ...options.deps?.env, ...context } };
+  const steps = new NodeSteps({ ...inputs, node }, { ...options, deps });
+
+  const [successor, fate] = [targetOf(planned), plannedFate(change)];
+  if (state.hasVm(name)) {
+    // The update would do both before its first leave step.
+    if (fate === 'follows') await provideMissingHolders(steps, state, planned);
+    const devices = plannedOptions(vmHardware(config, planned));
+    await steps.withoutLease('preflight', (step) => refuseAbsentDevices({ ...step, node: successor }, devices));
+  }
+  const hadDataDisk = state.ofNode(name).some(({ type }) => type === DATA_DISK_TYPE);
+  const wantsDataDisk = hadDataDisk && planned.dataDisks.length > 0 && node.host === planned.host;
   await steps.leave(leftSteps, { successor, plannedFate: fate, wantsDataDisk, needs: vmNeedsOf(config, planned) });
-  // Its VM was deleted without the engine. The next one needs the configuration, even if that is the same.
-  const isConfigured = !resources.some((one) => one.type === CONFIGURATION_TYPE && one.pendingReplacement);
-  if (!hasVm && progress.isPastLastCheck && isConfigured) await recordLeft(stack, name, { report: log.reconciled });
+
+  // If the VM was deleted without the engine, the state still has its configuration. The next VM must get that again.
+  const wasDeletedManually = stage === 'vmGone' && !configuration?.pendingReplacement;
+  if (wasDeletedManually && leftSteps.includes(STEP.NodeReady))
+    await recordLeft(stack, name, { report: log.reconciled });
+}
+
+/** Call before the update that removes or finishes a node. @throws CommandError when the node must not leave now. */
+export async function repeatAllSteps(run: NodeUpdateOptions, change: PlannedNode): Promise<void> {
+  const { stack, log, signal } = run;
+  const { name, stage, state, identity } = await readStage(stack, change.name);
+  if (!identity) return;
+  /** @param successor null: no VM follows. */
+  const leaveAll = async (successor: NodeTarget | null): Promise<void> => {
+    const { ctx, deps = {} } = stepOptions(run, name);
+    const options = { ctx: { ...ctx, successor, plannedFate: plannedFate(change) }, deps };
+    await repeatLeave(await inputsFromState(stack, state, identity), options).catch(
+      failAs([StepError], ExitCode.outOfService),
+    );
+  };
+
+  if (change.action === 'remove') {
+    // The engine runs every step of a node that has them all, and a node without a VM has nothing left to lose.
+    const lacksSteps = stage !== 'inService' && state.hasVm(name);
+    if (lacksSteps) await leaveAll(null);
+  } else if (stage === 'vmForgotten') {
+    // The engine would create a VM, but not let it join, because no step differs.
+    await leaveAll(identity);
+    await recordLeft(stack, name, { report: log.reconciled, signal });
+  }
 }
 
 /** The leave steps need the holders that an update would create before them: for a further disk, and for one that the VM owns. */
@@ -74,33 +99,8 @@ export async function provideMissingHolders(
 }
 
 /** The node as it last joined, unless its VM is the next one already. */
-function ownerOfVm({ vm, ready, identity }: NodeProgress): NodeTarget | undefined {
-  const joined = ready?.inputs.node as NodeTarget | undefined;
+function ownerOfVm({ vm, joined, identity }: NodeStage): NodeTarget | undefined {
   const uuid = (vm?.inputs.smbios as { uuid?: string } | undefined)?.uuid;
-  return [joined, identity].find((node) => node && node.uuid === uuid && node.host === vm?.inputs.nodeName) ?? joined;
-}
-
-/**
- * Call before the update that removes or finishes a node. In two cases the engine would run no leave step:
- * - An interrupted removal has taken some steps out of the state. The node may hold data again.
- * - The VM was deleted manually, and `pulumi refresh` has removed only the VM from the state. The engine would create a VM,
- *   but not let it join, because nothing else differs.
- * @throws CommandError when the node must not leave now.
- */
-export async function repeatAllSteps(run: NodeUpdateOptions, node: PlannedNode): Promise<void> {
-  const { stack, log, signal } = run;
-  const { name, action } = node;
-  const { state, identity, isLeaving, ready, isPastLastCheck, vm } = await readProgress(stack, name);
-  const isRemoved = action === 'remove';
-  if (!(isRemoved ? identity && isLeaving : ready && !isPastLastCheck && !vm)) return;
-
-  const { ctx, deps = {} } = stepOptions(run, name);
-  await repeatLeave(await inputsFromState(stack, state, identity as NodeTarget), {
-    // The state has the data disk that the node had. On another host, the plan has asked Proxmox for one.
-    ctx: { ...ctx, successor: isRemoved ? null : (identity ?? null), plannedFate: plannedFate(node) },
-    deps,
-  }).catch((error: unknown) => {
-    throw error instanceof StepError ? new CommandError(error.message, ExitCode.outOfService) : error;
-  });
-  if (!isRemoved) await recordLeft(stack, name, { report: log.reconciled, signal });
+  const isOfVm = (node: NodeTarget | undefined): boolean => node?.uuid === uuid && node?.host === vm?.inputs.nodeName;
+  return [joined?.node, identity].find((node) => node && isOfVm(node)) ?? joined?.node;
 }

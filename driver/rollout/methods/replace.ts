@@ -22,8 +22,8 @@ import { ranBefore, type PlannedNode } from '../../plan/rollPlan';
 import { CommandError, ExitCode, messageOf } from '../../run/exit';
 import { type StackFileEdit, filePorts, stackConfig, stackFileOf } from '../../stack/stackFile';
 import { followsDeletion, operationOf, phaseOf } from '../../run/phases';
-import { type NodeProgress, progressIn, readProgress } from '../node/progress';
-import { nodeInputs } from '../node/runningNode';
+import { nodeStage, type NodeStage } from '../node/stage';
+import { nodeInputs, readStage } from '../node/runningNode';
 import { provideMissingHolders, repeatLeftSteps } from './repeatInterruptedLeave';
 import { applyUpdate, policyPacksFor, unstoppable, type NodeUpdateOptions } from '../common/update';
 import { Restorable } from './restorable';
@@ -41,7 +41,7 @@ export class Replacement extends Restorable {
   /** False if this run only continues what an earlier one has begun. */
   private hasBegun = false;
   /** Read before the update, which may fail because the state is out of reach. Undefined without the old VM. */
-  private before: { progress: NodeProgress; steps: NodeSteps } | undefined;
+  private before: { found: NodeStage; steps: NodeSteps } | undefined;
   /** The node is in service again, but the state does not show that. */
   private isUnrecorded = false;
 
@@ -79,9 +79,9 @@ export class Replacement extends Restorable {
     if (this.withoutApi) await this.discard();
     if (this.node.action === 'roll back') await reconcile({ stack, log });
     if (this.node.action === 'finish' || this.node.action === 'add') {
-      const progress = await readProgress(stack, this.name);
-      await this.startOldVm(progress);
-      await this.startUnjoinedVm(progress);
+      const found = await readStage(stack, this.name);
+      await this.startOldVm(found);
+      await this.startUnjoinedVm(found);
     }
     await saveEtcdBeforeAdding(this.options, [this.node]);
     if (this.driverSteps.length === 0) return this.repeatLeave(this.options);
@@ -118,9 +118,9 @@ export class Replacement extends Restorable {
 
   override async restore(): Promise<void> {
     const { options, name, before, tracker } = this;
-    const progress = await readProgress(options.stack, name).catch(() => undefined);
+    const state = await readState(options.stack).catch(() => undefined);
     const begun = LIFECYCLE.filter(({ leaving }) => tracker.begun.includes(leaving)).map(({ step }) => step);
-    await (progress || !before ? super.restore() : this.undoLeave(before.steps, begun)).catch((error: unknown) => {
+    await (state || !before ? super.restore() : this.undoLeave(before.steps, begun)).catch((error: unknown) => {
       if (!this.isUnrecorded || !this.hasBegun) throw error;
       options.log.notice(
         name,
@@ -143,7 +143,7 @@ export class Replacement extends Restorable {
       const { before, tracker } = this;
       const isHeld = error instanceof CommandError && error.exitCode === ExitCode.held;
       if (!before || isHeld || this.hasNoOldVm() || tracker.begun.includes('delete VM')) throw error;
-      return { ...(await this.withOldVm(before.progress)), failed: tracker.failed };
+      return { ...(await this.withOldVm(before.found)), failed: tracker.failed };
     });
   }
 
@@ -159,10 +159,12 @@ export class Replacement extends Restorable {
     else if ((await readState(stack)).custodyOf(name) === 'promised')
       await reconcile({ stack, log }).catch(() => undefined);
     if (isUntouched) return { machine: 'untouched' };
-    const progress = await readProgress(stack, name);
-    if (this.hasNoOldVm() || !progress.hasVm) return { machine: 'changed', failed };
-    const isDeleting = hasBegun ? tracker.begun.includes('delete VM') : progress.isPastLastCheck;
-    return isDeleting ? { machine: 'deleting', failed } : { ...(await this.withOldVm(progress)), failed };
+    const found = await readStage(stack, name);
+    if (this.hasNoOldVm() || !found.state.hasVm(name)) return { machine: 'changed', failed };
+    const isDeleting = hasBegun
+      ? tracker.begun.includes('delete VM')
+      : ['pastLastCheck', 'unjoined'].includes(found.stage);
+    return isDeleting ? { machine: 'deleting', failed } : { ...(await this.withOldVm(found)), failed };
   }
 
   private async discard(): Promise<void> {
@@ -190,8 +192,8 @@ export class Replacement extends Restorable {
     const names = nodes.map(({ name }) => name);
     const state = await readState(options.stack);
     for (const member of members) {
-      const progress = progressIn(state, member.name);
-      member.before = progress.unchanged && { progress, steps: await member.stepsFromState(state, progress.unchanged) };
+      const found = nodeStage(state, undefined, member.name);
+      member.before = found.unchanged && { found, steps: await member.stepsFromState(state, found.unchanged) };
     }
     // Not a second time.
     const forced = members.flatMap((one) =>
@@ -202,7 +204,9 @@ export class Replacement extends Restorable {
       isReplaced: replacesVm(node) || (node.action === 'finish' && !state.hasVm(node.name)),
       // An adopted VM that was not deleted after all still has its own image and platform.
       ...(node.action === 'finish' &&
-        (progressIn(state, node.name).hasOldVm ? { hasOldVm: true } : { keepsNothing: true })),
+        (nodeStage(state, undefined, node.name).stage === 'pastLastCheck'
+          ? { hasOldVm: true }
+          : { keepsNothing: true })),
       isRequested: forced.includes(node.forced ?? ''),
       isLinked: options.linkable?.includes(node.name) === true,
       // A rollback is a clone of another template.

@@ -7,7 +7,7 @@ import { undoOf } from '@prox-ops/operations/methods/settings/revert';
 import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
 import type { ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
 import type { ChangeProgress } from '@prox-ops/operations/procedure/recovery';
-import type { NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract/contract';
+import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import { StepError } from '@prox-ops/operations/runtime/errors';
 import { type Step, type StepInputs, withControlPlanes } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -21,7 +21,9 @@ import type { StackConfig } from '../../../config/schema';
 import { ChangeSet } from '../../engine/pulumi/changes';
 import { preview, type UpdateOptions } from '../../engine/pulumi/engine';
 import { currentSchematicId } from '../../engine/state/schematics';
-import { CONFIGURATION_TYPE, DATA_DISK_TYPE, readState, type StackState } from '../../engine/state/state';
+import { CONFIGURATION_TYPE, DATA_DISK_TYPE, type StackState } from '../../engine/state/state';
+import { vmAddress } from '../../engine/vms/doomed';
+import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
 import { readVmDisks } from '@prox-ops/operations/diagnosis/vmDisks';
 import type { PlannedNode } from '../../plan/rollPlan';
@@ -31,8 +33,8 @@ import { stackConfig } from '../../stack/stackFile';
 import { readLease, tryReadLease } from '../common/lease';
 import { PhaseTracker } from '../node/phaseTracker';
 import { stepOptions } from '../node/procedureRun';
-import { progressIn, readProgress, type NodeProgress } from '../node/progress';
-import { inputsFromState, nodeInputs, runningNode } from '../node/runningNode';
+import { isBeingReplaced, nodeStage, type NodeStage } from '../node/stage';
+import { inputsFromState, nodeInputs, readStage, runningNode } from '../node/runningNode';
 import { applyUpdate, contextOf, unstoppable, type NodeUpdateOptions } from '../common/update';
 import { noWayBack, talosRollback } from './wayBack';
 import { revertNodeSettings } from './settings';
@@ -63,21 +65,19 @@ export class Restorable implements ChangeMethod {
     const { stack } = options;
     const removed = await removedNode(stack, name);
     if (removed) return this.restoreRemoved(removed);
-    const progress = await readProgress(stack, name);
-    // Only the lease knows what a change in place has left.
-    const lease = await (progress.isHalfReplaced ? tryReadLease : readLease)(stack);
-    const leased = lease?.inProgress.find(({ node }) => node === name);
-    const undo = leased && undoOf(leased);
+    const found = await readStage(stack, name);
+    // Only the lease knows what a change in place has left. A half-replaced control plane may be why it cannot be read.
+    const node = nodeStage(found.state, await (isBeingReplaced(found) ? tryReadLease : readLease)(stack), name);
+    const undo = node.leased && undoOf(node.leased);
     if (undo) return revertNodeSettings(options, name, undo);
-    if (leased?.installBoot && !progress.isHalfReplaced) await this.startKeptVm();
-    if (leased?.installBoot && (await this.hasStrayInstallation())) {
-      await this.reinstall();
-      if (!progress.isHalfReplaced) return;
+    if (isBeingReplaced(node)) {
+      await this.removeStrayInstallation(node);
+      if (!node.unchanged) return this.joinNewVm(node);
+      return this.undoLeave(await this.stepsFromState(node.state, node.unchanged), node.leftSteps);
     }
-    if (!progress.isHalfReplaced) return (await this.steps()).undoDrain();
-    if (!progress.unchanged) return this.joinNewVm(progress);
-    const steps = await this.stepsFromState(progress.state, progress.unchanged);
-    await this.undoLeave(steps, progress.leftSteps);
+    if (node.leased?.installBoot) await this.startKeptVm();
+    // A new installation ends with the node in service.
+    if (!(await this.removeStrayInstallation(node))) await (await this.steps()).undoDrain();
   }
 
   /** For a node whose change keeps its VM. @throws StepError. */
@@ -86,18 +86,32 @@ export class Restorable implements ChangeMethod {
   }
 
   async inspect(): Promise<ChangeProgress> {
-    const progress = await readProgress(this.options.stack, this.name);
-    if (!progress.isHalfReplaced) return { machine: 'old' };
-    const isThere = progress.hasVm && !progress.mustBeFinished && !(await this.isVmGone(progress));
-    return isThere ? this.withOldVm(progress) : { machine: 'changed' };
+    const node = await readStage(this.options.stack, this.name);
+    switch (node.stage) {
+      case 'inService':
+      case 'leased':
+      case 'incomplete':
+      case 'absent':
+        return { machine: 'old' };
+      case 'vmGone':
+      case 'vmForgotten':
+        return { machine: 'changed' };
+      case 'unjoined':
+        if (needsItsReplacement(node)) return { machine: 'changed' };
+        break;
+      case 'leaving':
+      case 'pastLastCheck':
+      case 'joining':
+    }
+    return (await this.isVmGone(node)) ? { machine: 'changed' } : this.withOldVm(node);
   }
 
   /** Whether `restore` would change the machine configuration of a new VM, because the stack file was corrected meanwhile. */
-  async hasOldConfiguration(progress: NodeProgress): Promise<boolean> {
-    if (progress.unchanged) return false;
+  async hasOldConfiguration(found: NodeStage): Promise<boolean> {
+    if (found.unchanged) return false;
     const changes = new ChangeSet();
     try {
-      const restoring = await this.restoring(progress, changes);
+      const restoring = await this.restoring(found, changes);
       await preview(this.options.stack, { ...restoring, run: { ...restoring.run, planOnly: true } });
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
@@ -127,8 +141,8 @@ export class Restorable implements ChangeMethod {
   }
 
   /** That VM cannot return to service if it was the last etcd member of its version, and has left. */
-  protected async withOldVm(progress: NodeProgress): Promise<ChangeProgress> {
-    const talos = runningOf(progress)?.talos;
+  protected async withOldVm(found: NodeStage): Promise<ChangeProgress> {
+    const talos = runningOf(found)?.talos;
     return { machine: 'old', onlyForwards: talos && (await noWayBack(this.options.stack, this.name, talos, 'finish')) };
   }
 
@@ -165,16 +179,16 @@ export class Restorable implements ChangeMethod {
 
   protected recordReturn(): Promise<void> {
     const { options, name } = this;
-    return recordReturned(options.stack, (state) => progressIn(state, name).unchanged, {
+    return recordReturned(options.stack, (state) => nodeStage(state, undefined, name).unchanged, {
       report: options.log.reconciled,
     });
   }
 
   /** Only the engine can configure a VM that has never been in service, and create its steps. */
-  private async joinNewVm(progress: NodeProgress): Promise<void> {
+  private async joinNewVm(found: NodeStage): Promise<void> {
     const { options, name } = this;
-    const restoring = await this.restoring(progress, new PhaseTracker(name, options.log));
-    await this.startOldVm(progress);
+    const restoring = await this.restoring(found, new PhaseTracker(name, options.log));
+    await this.startOldVm(found);
     // Neither a policy nor Ctrl-C may keep the node out of service.
     await applyUpdate(options, {
       ...restoring,
@@ -195,9 +209,9 @@ export class Restorable implements ChangeMethod {
   }
 
   /** Until the last check, the state keeps a VM that was deleted in Proxmox, or has lost its system disk. Without an answer, it counts as present. */
-  private async isVmGone({ ready }: NodeProgress): Promise<boolean> {
+  private async isVmGone({ joined }: NodeStage): Promise<boolean> {
     const { stack } = this.options;
-    const node = ready?.inputs.node as NodeTarget | undefined;
+    const node = joined?.node;
     if (!node || node.metal) return false;
     const proxmox = await proxmoxOf(stack, await stackConfig(stack));
     const site = await proxmox.site().catch(ignoreProxmoxError);
@@ -207,18 +221,19 @@ export class Restorable implements ChangeMethod {
   }
 
   /** The engine deletes the machine configuration right before the VM, which may be off by then. */
-  protected async startOldVm({ state, resources, ready, hasVm, hasUnjoinedVm }: NodeProgress): Promise<void> {
-    const node = ready?.inputs.node as NodeTarget | undefined;
-    const isDeleted = resources.some((one) => one.type === CONFIGURATION_TYPE && one.pendingReplacement);
-    if (node && isDeleted && hasVm && !hasUnjoinedVm) await this.startVm('roll back', state, node);
+  protected async startOldVm({ stage, state, joined, configuration }: NodeStage): Promise<void> {
+    if (stage === 'pastLastCheck' && joined && configuration?.pendingReplacement)
+      await this.startVm('roll back', state, joined.node);
   }
 
   /** Starts a new VM that has run, and was stopped before it joined. No update would do that. */
-  protected async startUnjoinedVm(progress: NodeProgress): Promise<void> {
-    const { state, resources, ready, identity, hasVm, hasUnjoinedVm, wasStarted } = progress;
-    const isConfigured = resources.some((one) => one.type === CONFIGURATION_TYPE && !one.pendingReplacement);
-    if (!identity || identity.metal || !hasVm || !(isConfigured || wasStarted) || (ready && !hasUnjoinedVm)) return;
-    await this.startVm('join', state, identity);
+  protected async startUnjoinedVm(node: NodeStage): Promise<void> {
+    const { stage, state, vm, identity, joined, configuration } = node;
+    const isUnjoined = stage === 'unjoined' || (stage === 'incomplete' && !joined);
+    const isConfigured = configuration !== undefined && !configuration.pendingReplacement;
+    const wasStarted = !awaitsDisk(node) && !vm?.initErrors?.length;
+    if (isUnjoined && identity && !identity.metal && (isConfigured || wasStarted))
+      await this.startVm('join', state, identity);
   }
 
   private async startVm(step: 'roll back' | 'join', state: StackState, node: NodeTarget): Promise<void> {
@@ -226,14 +241,14 @@ export class Restorable implements ChangeMethod {
   }
 
   /** The update of all resources of the node, with the release that its VM runs. @throws CommandError as `keptRelease`. */
-  private async restoring(progress: NodeProgress, events: PhaseTracker | ChangeSet): Promise<UpdateOptions> {
+  private async restoring(found: NodeStage, events: PhaseTracker | ChangeSet): Promise<UpdateOptions> {
     const { options, name } = this;
     const config = await stackConfig(options.stack);
-    const release = keptRelease(config, progress);
-    const joined = (progress.ready?.inputs.node as NodeTarget | undefined) ?? progress.identity;
-    const ownedDisks = promisedDisksOf(progress.state, name);
+    const release = keptRelease(config, found);
+    const joined = found.joined?.node ?? found.identity;
+    const ownedDisks = promisedDisksOf(found.state, name);
     return {
-      targets: [...new Set([...progress.resources.map(({ urn }) => urn), ...addedDataDisks(config, progress)])],
+      targets: [...new Set([...found.state.ofNode(name).map(({ urn }) => urn), ...addedDataDisks(config, found)])],
       run: {
         ...contextOf(options),
         nodes: {
@@ -247,31 +262,28 @@ export class Restorable implements ChangeMethod {
   }
 
   /**
-   * Whether an interrupted upgrade has left what would count as a manual change: another release for its next boot, removed
-   * settings, or a running release that neither the state nor the stack file has.
+   * An interrupted upgrade may have left what would count as a manual change: another release for its next boot, removed
+   * settings, or a running release that neither the state nor the stack file has. Then the release of the state is installed
+   * again. @returns whether that was done.
    */
-  private async hasStrayInstallation(): Promise<boolean> {
-    const { stack } = this.options;
-    const state = await readState(stack);
-    const { config, planned, joined, applied } = await nodeInputs(stack, this.name, state);
+  private async removeStrayInstallation({ leased, state }: NodeStage): Promise<boolean> {
+    if (!leased?.installBoot) return false;
+    const { options, name } = this;
+    const { config, planned, joined, applied } = await nodeInputs(options.stack, name, state);
     const schematic = planned.installer ?? currentSchematicId(config, state, planned.variant);
     const wanted = schematic === undefined ? [] : [{ talos: planned.release.talos, schematic }];
     const isStray = async (step: Step): Promise<boolean> =>
       (await hasPendingInstallation(step)) ||
       (await lacksNewParts(step, applied)) ||
       (joined !== undefined && runsNoneOf(step, [joined, ...wanted]));
-    return (await this.steps()).withoutLease('upgrade', isStray);
-  }
-
-  /** Installs the release that the state has for it. */
-  private async reinstall(): Promise<void> {
-    const { options, name } = this;
+    if (!(await (await this.steps()).withoutLease('upgrade', isStray))) return false;
     const running = await runningNode(options.stack, name);
     options.log.progress('an upgrade may have left another Talos for its next boot: installing its own again', name);
     const method = talosRollback(unstoppable(options), running, running.inputs.release);
     await method.leave();
     await method.change();
     await method.join();
+    return true;
   }
 }
 
@@ -284,15 +296,29 @@ export class Restorable implements ChangeMethod {
 export async function removedNode(stack: Stack, name: string): Promise<StepInputs | undefined> {
   const { nodes } = await stackConfig(stack);
   if (nodes[name] !== undefined) return undefined;
-  const { state, resources, ready, hasVm, isHalfReplaced } = await readProgress(stack, name);
+  const { stage, state, joined } = await readStage(stack, name);
+  const resources = state.ofNode(name);
   if (resources.length === 0)
     throw new CommandError(`Expected a node of the stack (${Object.keys(nodes).join(', ')}), found ${name}.`);
-  const node = ready?.inputs.node as NodeTarget | undefined;
+  const node = joined?.node;
   // The driver undoes only the drain, and does not return a control plane to etcd.
   const hasLeftEtcd =
     node?.role === 'controlplane' && !resources.some(({ type }) => type === lifecycleType(STEP.EtcdMembership));
-  if (node && hasVm && !isHalfReplaced && !hasLeftEtcd) return inputsFromState(stack, state, node);
+  if (node && (stage === 'inService' || stage === 'incomplete') && !hasLeftEtcd)
+    return inputsFromState(stack, state, node);
   throw removedError(name, 'it was removed from the stack file');
+}
+
+/** Only its replacement can let a new VM join that still lacks its own system disk, or is not where the node last joined. */
+function needsItsReplacement(node: NodeStage): boolean {
+  if (awaitsDisk(node)) return true;
+  if (!node.vm || !node.joined) return false;
+  const [{ inputs }, { vmId, host, address }] = [node.vm, node.joined.node];
+  return inputs.vmId !== vmId || inputs.nodeName !== host || (vmAddress(inputs) ?? address) !== address;
+}
+
+function awaitsDisk({ vm }: NodeStage): boolean {
+  return [vm?.inputs.tags].flat().includes(AWAITS_DISK);
 }
 
 function removedError(name: string, why: string): CommandError {
@@ -308,14 +334,14 @@ function removedError(name: string, why: string): CommandError {
  * The release in the VM's description, which names only Talos if an early version wrote it. An adopted VM has none there:
  * then the release of its last join.
  */
-function runningOf({ vm, ready }: NodeProgress): Described | undefined {
+function runningOf({ vm, joined }: NodeStage): Described | undefined {
   if (vm === undefined) return undefined;
   const { talos, kubernetes, schematic } = readDescription(vm.inputs.description);
-  return talos === undefined ? (ready?.inputs.release as ReleaseTarget | undefined) : { talos, kubernetes, schematic };
+  return talos === undefined ? joined?.release : { talos, kubernetes, schematic };
 }
 
 /** The node's resources depend on each data disk of the stack file, also on one that was added after its change began. */
-function addedDataDisks(config: StackConfig, { name, vm }: NodeProgress): string[] {
+function addedDataDisks(config: StackConfig, { name, vm }: NodeStage): string[] {
   const { dataDisks = [] } = planCluster(config).nodes.find((node) => node.name === name) ?? {};
   const disks = vm?.inputs['disks'] as { interface: string }[] | undefined;
   if (!vm || !Array.isArray(disks)) return [];
@@ -324,15 +350,15 @@ function addedDataDisks(config: StackConfig, { name, vm }: NodeProgress): string
 }
 
 /** Keeps the release that the node's VM runs, whichever the stack file has by now. @throws CommandError if it has no VM. */
-function keptRelease(config: StackConfig, progress: NodeProgress): NodeInRun {
-  const node = progress.name;
-  const running = runningOf(progress);
+function keptRelease(config: StackConfig, found: NodeStage): NodeInRun {
+  const node = found.name;
+  const running = runningOf(found);
   if (running === undefined)
     throw new CommandError(
       `${node} cannot return to service, because the state has no VM for it.\nNext: ${proxOps('roll')}`,
       ExitCode.outOfService,
     );
-  const joined = progress.ready?.inputs.release as ReleaseTarget | undefined;
+  const joined = found.joined?.release;
   const { talos, kubernetes = joined?.kubernetes, schematic = joined?.schematic } = running;
   const slot = kubernetes === undefined ? undefined : slotWith(config, node, { talos, kubernetes, schematic });
   const release = kubernetes !== undefined && schematic !== undefined && { talos, kubernetes, schematic };

@@ -17,6 +17,7 @@ import { unlessDown } from '@prox-ops/operations/node/unlessDown';
 import { appliedConfiguration } from '../../plan/machines/compare';
 import { askedMachine, blockIfUnreachable } from '../../plan/askedMachine';
 import { ownerIn } from '../../engine/state/owner';
+import { nodeStage, type NodeStage } from './stage';
 
 export interface KnownNode {
   config: StackConfig;
@@ -56,6 +57,11 @@ export async function runningUnlessDown(stack: Stack, name: string): Promise<Run
   const read = (): Promise<RunningNode | undefined> =>
     readRunning(stack, name).catch(onError([PreconditionFailed], () => undefined));
   return unlessDown(machine, 'which release it runs', read).catch(blockIfUnreachable);
+}
+
+/** The stage of a node as the state alone shows it, read afresh. */
+export async function readStage(stack: Stack, name: string): Promise<NodeStage> {
+  return nodeStage(await readState(stack), undefined, name);
 }
 
 async function accessOfSteps(stack: Stack, config: StackConfig, state: StackState): Promise<StepInputs['access']> {

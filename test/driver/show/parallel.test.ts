@@ -12,10 +12,8 @@ import { stepSummary } from '../../../driver/show/report/stepSummary';
 import { runReportText } from '../../../driver/show/report/table';
 import { runTimeline } from '../../../driver/show/report/timeline';
 import { contextOf } from '../../../driver/rollout/common/update';
-import { NODE_READY_TYPE, StackState, VM_TYPE } from '../../../driver/engine/state/state';
 import type { RunEvent } from '../../../driver/run/events';
 import { nodesOf, OPENED, recorded, START, started, timed } from '../../support/events';
-import { progressIn } from '../../../driver/rollout/node/progress';
 import { planOf, PREFLIGHT, plannedNode } from './plans';
 
 const NODES = ['w1', 'w2', 'w3'].map((name) => plannedNode(name));
@@ -57,36 +55,6 @@ describe('driver: several workers at the same time', () => {
     const two = { ...lease, inProgress: [out('w1', 'drain'), out('w2', 'gate')], batch: ['w1', 'w2'] };
     assert.match(leaseText({ lease: two }), /w1 .*drain.* w2 .*gate.* out of service/);
     assert.deepEqual(namesInProgress(two, ['w2']), ['w1', 'w2']);
-  });
-
-  it('may be deleted at any moment after their last check, even if the state still has their VM', () => {
-    const parent = 'urn:pulumi:lab::prox-ops::prox-ops:cluster:Cluster$prox-ops:node:TalosNode::w1';
-    const resource = (type: string, pendingReplacement: boolean) => ({
-      urn: `urn:pulumi:lab::prox-ops::prox-ops:node:TalosNode$${type}::w1-${type.startsWith('proxmoxve') ? 'vm' : type.length}`,
-      type,
-      parent,
-      ...(pendingReplacement && { pendingReplacement }),
-    });
-    const stateOf = (turnDeleted: boolean, gateDeleted: boolean) =>
-      new StackState({
-        version: 3,
-        deployment: {
-          resources: [
-            resource('pulumi-nodejs:dynamic/prox-ops:HealthGate', turnDeleted),
-            resource(NODE_READY_TYPE, gateDeleted),
-            resource(VM_TYPE, false),
-          ],
-        },
-      });
-    const cases = [stateOf(false, false), stateOf(true, false), stateOf(true, true)];
-    assert.deepEqual(
-      cases.map((state) => progressIn(state, 'w1')).map((one) => [one.isHalfReplaced, one.hasVm, one.isPastLastCheck]),
-      [
-        [false, true, false],
-        [true, true, false],
-        [true, true, true],
-      ],
-    );
   });
 
   describe('in reports', () => {

@@ -17,7 +17,7 @@ import {
   VM_TYPE,
 } from '../../../../driver/engine/state/state';
 import { SECRETS_TYPE } from '../../../../driver/engine/state/stateEntries';
-import { progressIn } from '../../../../driver/rollout/node/progress';
+import { nodeStage } from '../../../../driver/rollout/node/stage';
 import { FakeGuests, OWNER, UUID, W1_CONFIG } from '../../../support/guests';
 import { production } from '../../../support/stack-files';
 
@@ -82,9 +82,9 @@ describe('a state of an earlier release, or of a killed run', () => {
 
   it('gets all steps of a node that has joined late, which is then no longer leaving or unjoined', () => {
     const state = stateOf(withJoined(ENTRIES, 'w1', undefined));
-    assert.deepEqual([state.joinedNodes(), progressIn(state, 'w1').isLeaving], [[node], false]);
-    state.markDeleted(progressIn(state, 'w1').ready!.urn);
-    assert.equal(progressIn(state, 'w1').hasUnjoinedVm, false);
+    assert.deepEqual([state.joinedNodes(), nodeStage(state, undefined, 'w1').stage], [[node], 'inService']);
+    state.markDeleted(state.ofNode('w1').find(({ type }) => type.endsWith(':NodeReady'))!.urn);
+    assert.equal(nodeStage(state, undefined, 'w1').stage, 'pastLastCheck');
   });
 });
 

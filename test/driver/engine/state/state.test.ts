@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { type StateEntry, withKnownDependencies } from '../../../../driver/engine/state/deployment';
 import { NODE_READY_TYPE, StackState, VM_TYPE } from '../../../../driver/engine/state/state';
-import { progressIn } from '../../../../driver/rollout/node/progress';
 
 const SHARED = 'urn:pulumi:lab::p::prox-ops:cluster:Shared$type::';
 
@@ -54,21 +53,6 @@ it('a state forgets a Cilium whose installation failed, so that it is repeated w
 });
 
 describe('the state of a node', () => {
-  it('distinguishes a new VM that has not joined from an old one that is about to be deleted', () => {
-    const parent = 'urn:pulumi:lab::p::prox-ops:node:TalosNode::w1';
-    const entry = (type: string, created: string) => ({
-      urn: `urn:pulumi:lab::p::prox-ops:node:TalosNode$${type}::w1-vm`,
-      type,
-      parent,
-      created,
-    });
-    const ready = { ...entry(NODE_READY_TYPE, '2026-01-01T10:01:00.123456789Z'), pendingReplacement: true };
-    const isNew = (created: string) =>
-      progressIn(new StackState({ version: 3, deployment: { resources: [entry(VM_TYPE, created), ready] } }), 'w1')
-        .hasUnjoinedVm;
-    assert.deepEqual(['', '2026-01-01T10:00:00.5Z', '2026-03-01T08:00:00Z'].map(isNew), [false, false, true]);
-  });
-
   it('says whether its data disk outlives its VM', () => {
     const ready = (name: string, more: object) => ({
       urn: `urn:pulumi:lab::p::prox-ops:node:TalosNode$${NODE_READY_TYPE}::${name}-ready`,

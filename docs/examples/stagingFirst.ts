@@ -20,14 +20,14 @@ async function upgrade(name: string, url: string): Promise<void> {
       console.log(plan.text);
       return true;
     },
-    beforeNode: () => answers(url),
+    afterNode: () => answers(url),
     onEvent: (event) => {
       if (event.type === 'node.finished') console.log(`${name}: ${event.node} is ${event.outcome}`);
     },
   });
   if (result.outcome === 'paused' || result.outcome === 'incomplete')
     throw new Error(`${name} is not finished. ${result.message}`);
-  // No further node follows the last one, so beforeNode has not checked it.
+  // A repeated run may have had no node to change.
   if (!(await answers(url))) throw new Error(`${url} does not answer after the upgrade of ${name}.`);
 }
 

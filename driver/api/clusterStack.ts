@@ -8,19 +8,25 @@ import { ProxOpsError } from './error';
 import { abortedError, failureOf } from './failure';
 import type {
   StackAbortOptions,
+  StackBackupOptions,
   StackCallOptions,
+  StackCheckOptions,
   StackHealthOptions,
+  StackKubeconfigOptions,
   StackPlanOptions,
   StackReleaseOptions,
+  StackRollbackOptions,
   StackRollOptions,
   ClusterStackOptions,
   StackUpOptions,
 } from './options';
-import type { ActiveRelease, Health, Plan, RunResult, Status } from '../run/results';
+import { recordOf } from '../run/record';
+import type { ActiveRelease, Health, Plan, PolicyCheck, RunResult, SavedBackup, Status } from '../run/results';
 import { IN_CALLBACK, isInCallback } from '../stack/stackFileLock';
 
+const NODE_CHANGERS: CommandName[] = ['up', 'roll', 'rollback', 'abort'];
 /** The commands that may write to the stack file. */
-const WRITERS: CommandName[] = ['release', 'up', 'roll', 'abort'];
+const WRITERS: CommandName[] = ['release', ...NODE_CHANGERS];
 
 /**
  * The commands of prox-ops for one stack. It prints nothing, never ends the process, and does not change `process.env`.
@@ -33,6 +39,7 @@ const WRITERS: CommandName[] = ['release', 'up', 'roll', 'abort'];
  */
 export class ClusterStack {
   private readonly directory: string;
+  private readonly running = new Set<CommandProcess>();
 
   /** Reads nothing. Each call finds the project and the stack as the command does. */
   constructor(private readonly options: ClusterStackOptions = {}) {
@@ -57,6 +64,21 @@ export class ClusterStack {
     return this.report('health', options);
   }
 
+  /** Runs all policies on the pending changes. If a mandatory one is violated, `ok` is false. */
+  check(options: StackCheckOptions = {}): Promise<PolicyCheck> {
+    return this.report('check', options);
+  }
+
+  /** The administrator's kubeconfig, as JSON, which kubectl and the Kubernetes clients read like YAML. It is a secret. */
+  async kubeconfig(options: StackKubeconfigOptions = {}): Promise<string> {
+    return JSON.stringify(await this.report('kubeconfig', options));
+  }
+
+  /** Saves the stack file, the state, all credentials and etcd in one encrypted archive. */
+  backup(options: StackBackupOptions = {}): Promise<SavedBackup> {
+    return this.report('backup', options);
+  }
+
   /** Writes a release into the stack file, for the next `roll`. Changes no node. */
   async release(options: StackReleaseOptions = {}): Promise<ActiveRelease> {
     // An unset variable of a CI job must not choose the pinned release, which may be a minor upgrade.
@@ -75,9 +97,14 @@ export class ClusterStack {
 
   /** Changes every node that differs from the stack file, one at a time, or finishes an interrupted rollout. */
   async roll(options: StackRollOptions): Promise<RunResult> {
-    if ((options as Partial<StackRollOptions> | undefined)?.confirm === undefined)
-      throw new ProxOpsError('roll() needs the option confirm. To accept every plan, pass `confirm: () => true`.');
+    requireConfirm('roll', options);
     return this.run('roll', options);
+  }
+
+  /** Gives a node its previous release, and writes to the stack file that it stays there. */
+  async rollback(options: StackRollbackOptions): Promise<RunResult> {
+    requireConfirm('rollback', options);
+    return this.run('rollback', options);
   }
 
   /** Returns a node to service that an interrupted run has drained but not yet changed. */
@@ -108,21 +135,26 @@ export class ClusterStack {
   private async report<Result>(command: CommandName, options: Listeners): Promise<Result> {
     const ended = await this.call(command, options);
     const result = ended.error ? undefined : orUndefined(() => JSON.parse(ended.stdout) as Result);
-    if (result === undefined) throw failureOf(command, ended, options.signal?.aborted === true);
+    if (result === undefined) throw failureOf(command, ended);
     return result;
   }
 
   private async run(command: CommandName, options: Listeners): Promise<RunResult> {
     const ended = await this.call(command, options);
     const finished = ended.events.findLast((event) => event.type === 'run.finished');
-    if (ended.code !== ExitCode.ok || !finished) throw failureOf(command, ended, options.signal?.aborted === true);
-    return finished;
+    if (ended.code !== ExitCode.ok || !finished) throw failureOf(command, ended);
+    return { ...finished, record: recordOf(ended.events) };
   }
 
   private async call(command: CommandName, options: Listeners): Promise<EndedCommand> {
     const given = commandArguments(command, options);
     if (WRITERS.includes(command) && isInCallback()) throw new ProxOpsError(IN_CALLBACK);
-    if (options.signal?.aborted) throw abortedError(command);
+    // The waiting run would continue with its old plan, and might undo this change.
+    if (NODE_CHANGERS.includes(command) && [...this.running].some(({ isAsking }) => isAsking))
+      throw new ProxOpsError(
+        `${command}() has not started, because another run of this stack waits for a callback. Return false from that callback, and call ${command}() when its run has stopped.`,
+      );
+    if (options.signal?.aborted) throw abortedError(command, options.signal.reason);
     const { stack, onWarning } = this.options;
     // The advice in messages repeats these flags.
     const where = [
@@ -130,10 +162,17 @@ export class ClusterStack {
       ...(stack === undefined ? [] : [`--stack=${stack}`]),
     ];
     const args = [command, '--json', ...where, ...given];
-    return new CommandProcess(args, this.environment(), { ...options, onWarning }).ended();
+    const started = new CommandProcess(args, this.environment(), { ...options, onWarning });
+    this.running.add(started);
+    return started.ended().finally(() => this.running.delete(started));
   }
 
   private environment(): NodeJS.ProcessEnv {
     return { ...process.env, ...this.options.env };
   }
+}
+
+function requireConfirm(command: CommandName, options: { confirm?: unknown } | undefined): void {
+  if (options?.confirm !== undefined) return;
+  throw new ProxOpsError(`${command}() needs the option confirm. To accept every plan, pass \`confirm: () => true\`.`);
 }

@@ -4,13 +4,15 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { Callback, CommandMessage, ScriptAnswer } from '../run/scriptMessages';
-import type { RunEvent } from '../run/results';
+import type { NextNode, RunEvent } from '../run/results';
 
 export interface Listeners extends Partial<Record<Callback, ((argument: never) => unknown) | undefined>> {
   onEvent?: ((event: RunEvent) => unknown) | undefined;
   onWarning?: ((line: string) => unknown) | undefined;
   signal?: AbortSignal | undefined;
 }
+
+export type ScriptStop = { by: 'signal'; reason: unknown } | { by: Callback; node: string | undefined };
 
 export interface EndedCommand {
   /** Null if a signal has ended it. */
@@ -20,9 +22,11 @@ export interface EndedCommand {
   stderr: string[];
   events: RunEvent[];
   error?: Extract<CommandMessage, { type: 'error' }>;
+  /** The first way in which the script has asked it to stop. */
+  stop?: ScriptStop;
 }
 
-const CALLBACKS: Callback[] = ['confirm', 'beforeNode'];
+const CALLBACKS: Callback[] = ['confirm', 'beforeNode', 'afterNode'];
 
 const STOPPED: ScriptAnswer = { refusal: 'the script has stopped it' };
 
@@ -32,10 +36,11 @@ const STOPPED: ScriptAnswer = { refusal: 'the script has stopped it' };
  */
 export class CommandProcess {
   private readonly child: ChildProcess;
-  private readonly seen: Pick<EndedCommand, 'stderr' | 'events' | 'error'> = { stderr: [], events: [] };
+  private readonly seen: Pick<EndedCommand, 'stderr' | 'events' | 'error' | 'stop'> = { stderr: [], events: [] };
   private readonly thrown: unknown[] = [];
   private isStopping = false;
-  private isAsking = false;
+  /** The command waits for a callback. */
+  isAsking = false;
 
   constructor(
     args: string[],
@@ -60,25 +65,30 @@ export class CommandProcess {
       seen.stderr.push(line);
       void this.guarded(() => listeners.onWarning?.(line));
     });
-    listeners.signal?.addEventListener('abort', this.stop);
-    if (listeners.signal?.aborted) this.stop();
+    listeners.signal?.addEventListener('abort', this.abort);
+    if (listeners.signal?.aborted) this.abort();
     try {
       const closed = once(child, 'close') as Promise<[number | null, NodeJS.Signals | null]>;
       const [[code, signal], stdout] = await Promise.all([closed, text(child.stdout as Readable)]);
       if (this.thrown.length > 0) throw this.thrown[0];
       return { code, signal, stdout, ...seen };
     } finally {
-      listeners.signal?.removeEventListener('abort', this.stop);
+      listeners.signal?.removeEventListener('abort', this.abort);
     }
   }
 
+  private readonly abort = (): void => {
+    this.seen.stop ??= { by: 'signal', reason: this.listeners.signal?.reason };
+    this.stop();
+  };
+
   /** Only once: a second signal would stop the run with a node out of service. */
-  private readonly stop = (): void => {
+  private stop(): void {
     if (this.isStopping) return;
     this.isStopping = true;
     this.child.kill('SIGTERM');
     this.answer(STOPPED);
-  };
+  }
 
   private receive(message: CommandMessage): void {
     if (message.type === 'error') this.seen.error = message;
@@ -93,6 +103,7 @@ export class CommandProcess {
     this.isAsking = true;
     if (this.isStopping) return this.answer(STOPPED);
     const answer = await this.guarded(() => this.listeners[callback]?.(argument as never));
+    if (answer !== true) this.seen.stop ??= { by: callback, node: (argument as Partial<NextNode>).name };
     this.answer(answer === true ? {} : { refusal: `${callback} did not return true` });
   }
 

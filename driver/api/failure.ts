@@ -1,36 +1,53 @@
 import { toolError } from '@prox-ops/operations/runtime/processes/toolError';
-import { EXIT_CODES, ExitCode } from '../run/exit';
+import { EXIT_CODES, ExitCode, messageOf } from '../run/exit';
+import { recordOf } from '../run/record';
+import type { RunRecord } from '../run/results';
 import type { EndedCommand } from './commandProcess';
 import { ProxOpsError } from './error';
-import type { RunEvent } from '../run/results';
 
-/** Why a command has ended without its result. @param isAborted the script has asked it to stop. */
-export function failureOf(command: string, ended: EndedCommand, isAborted: boolean): ProxOpsError {
-  const { code, signal, events, error, stderr } = ended;
-  if (code === null) {
-    if (isAborted) return abortedError(command);
-    const next = 'Call it again: a run continues where it has ended.';
-    return new ProxOpsError(`${command}() has not finished, because its process was ended by ${signal}. ${next}`);
-  }
-  const exitCode = Object.values(ExitCode).find((known) => known === code && known !== ExitCode.ok) ?? ExitCode.error;
+/** Why a command has ended without its result. */
+export function failureOf(command: string, ended: EndedCommand): ProxOpsError {
+  const { events, error, stop } = ended;
+  const record = recordOf(events);
+  const exitCode = exitCodeOf(ended);
   const preflight = events.findLast((event) => event.type === 'preflight');
   const blockers = exitCode === ExitCode.blocked ? (preflight?.blockers as ProxOpsError['findings']) : [];
-  const said = [error?.message, endingText(events), toolError(stderr.join('\n'))].find(Boolean);
-  const message = said ?? `${command}() has ended with exit code ${code}: ${EXIT_CODES[exitCode]}.`;
-  return new ProxOpsError(message, exitCode, error?.findings.length ? error.findings : blockers);
+  const aborted = stop?.by === 'signal' ? abortedText(command, stop.reason) : undefined;
+  const said = [aborted, error?.message ?? endingText(ended, record)].filter(Boolean).join('\n');
+  const message = said || lastResort(command, ended, exitCode);
+  const failure = new ProxOpsError(message, exitCode, error?.findings.length ? error.findings : blockers);
+  const { by: stoppedBy, ...details } = stop ?? {};
+  return Object.assign(failure, { record, stoppedBy, ...details });
 }
 
-export function abortedError(command: string): ProxOpsError {
-  return new ProxOpsError(`${command}() has stopped, because its signal was aborted.`, ExitCode.interrupted);
+export function abortedError(command: string, reason: unknown): ProxOpsError {
+  const failure = new ProxOpsError(abortedText(command, reason), ExitCode.interrupted);
+  return Object.assign(failure, { stoppedBy: 'signal', reason });
 }
 
-/** The last event only says how to continue, and that of a node says what went wrong. */
-function endingText(events: RunEvent[]): string {
-  const failed = ['refused', 'locked', 'restored', 'rolled back', 'unfinished'];
-  const lines = events.flatMap((event) => {
-    if (event.type === 'run.finished') return event.message ?? [];
-    if (event.type !== 'node.finished' || !failed.includes(event.outcome)) return [];
-    return `${event.node}: ${event.outcome}. ${event.message ?? ''}`.trim();
-  });
-  return lines.join('\n');
+function abortedText(command: string, reason: unknown): string {
+  // `abort()` without a reason makes one up, which says nothing.
+  const isGiven = !(reason instanceof DOMException && reason.name === 'AbortError');
+  return `${command}() has stopped, because its signal was aborted${isGiven ? ` (${messageOf(reason)})` : ''}.`;
+}
+
+function exitCodeOf({ code, stop }: EndedCommand): ExitCode {
+  if (code === null && stop?.by === 'signal') return ExitCode.interrupted;
+  return Object.values(ExitCode).find((known) => known === code && known !== ExitCode.ok) ?? ExitCode.error;
+}
+
+/** The last event only says how to continue, and a node's record says what went wrong. */
+function endingText({ events }: EndedCommand, { nodes }: RunRecord): string {
+  const failed = nodes.filter(({ done, message }) => !done && message !== undefined);
+  const finished = events.findLast((event) => event.type === 'run.finished');
+  const lines = [...failed.map(({ name, outcome, message }) => `${name}: ${outcome}. ${message}`), finished?.message];
+  return lines.filter(Boolean).join('\n');
+}
+
+function lastResort(command: string, { signal, stderr, stop }: EndedCommand, exitCode: ExitCode): string {
+  const again = 'Call it again: a run continues where it has ended.';
+  if (signal) return `${command}() has not finished, because its process was ended by ${signal}. ${again}`;
+  if (stop) return `${command}() has stopped, because ${stop.by} did not return true.`;
+  const printed = toolError(stderr.join('\n'));
+  return printed || `${command}() has ended with exit code ${exitCode}: ${EXIT_CODES[exitCode]}.`;
 }

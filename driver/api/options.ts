@@ -34,6 +34,25 @@ export interface StackReleaseOptions extends StackCallOptions {
   undo?: boolean | undefined;
 }
 
+export interface StackKubeconfigOptions extends StackCallOptions {
+  /** Of the cluster, the user and the context in it. */
+  name?: string | undefined;
+}
+
+export interface StackCheckOptions extends StackCallOptions, StackPolicyOptions {
+  /** Check the changes as `roll` applies them, one node at a time. */
+  roll?: boolean | undefined;
+}
+
+export interface StackBackupOptions extends StackCallOptions {
+  /** A new file, a folder or an S3 address. Default: `backup.destination`. */
+  file?: string | undefined;
+  /** Encrypt for these age recipients. Default: `backup.recipients`, or the stack's passphrase for backups. */
+  recipient?: readonly string[] | undefined;
+  /** Encrypt with the passphrase in this file instead. */
+  passphraseFile?: string | undefined;
+}
+
 export interface StackPlanOptions extends StackCallOptions {
   /** Change only these nodes. */
   nodes?: readonly string[] | undefined;
@@ -75,6 +94,12 @@ export interface StackAbortOptions extends StackRunOptions, Pick<StackUpOptions,
   node?: string | undefined;
 }
 
+export interface StackRollbackOptions extends StackRunOptions, StackPolicyOptions {
+  node: string;
+  /** Gets the question that a terminal would show. It names the release, and says whether the node gets a new VM. */
+  confirm: (question: string) => Answer;
+}
+
 export interface StackRollOptions extends StackPlanOptions, StackRunOptions, StackPolicyOptions {
   /**
    * Gets the plan before the first change. The run continues only after `true`, and then does only what that plan shows.
@@ -83,6 +108,8 @@ export interface StackRollOptions extends StackPlanOptions, StackRunOptions, Sta
   confirm: (plan: ConfirmablePlan) => Answer;
   /** Is awaited before each change of a node, while no node is out of service. The run continues only after `true`. */
   beforeNode?: ((node: NextNode) => Answer) | undefined;
+  /** Is awaited after each change of a node, also the last, once it has passed its health checks. The run continues only after `true`. */
+  afterNode?: ((node: NextNode) => Answer) | undefined;
   /** Start nodes only in `rollout.windows`, obey every pause, and try no release again that was rolled back. */
   unattended?: boolean | undefined;
   /** Start a node only if it should finish within this time: seconds, or a duration like `3h`. */

@@ -1,5 +1,6 @@
 import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import type { Stack } from '@pulumi/pulumi/automation';
+import type { ReadableStack } from '../engine/state/directRead';
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -26,7 +27,7 @@ export function planDigest(stack: Stack): string {
 }
 
 /** A digest of what a run cannot keep. Only the content counts, so a new build of the same code changes nothing. */
-export function programDigest(stack: Stack): string {
+export function programDigest(stack: ReadableStack): string {
   const { workDir } = stack.workspace;
   const hash = createHash('sha256');
   const checkout = dirname(OWN_PACK);

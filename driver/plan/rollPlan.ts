@@ -108,6 +108,8 @@ export interface RollPlan {
   remaining: ResourceChange[];
   /** Nodes whose VM no longer exists, also those that this run leaves out. */
   goneNodes?: string[];
+  /** Nodes that this run does not repair, and that could not take their part of the last update. */
+  downNodes?: string[];
   /** See `heldNodes`. */
   held?: string[];
   /** Changes that no method can make. */
@@ -128,9 +130,17 @@ export interface RollPlan {
   changes?: ResourceChange[];
 }
 
+type Selected = Pick<RollPlan, 'nodes' | 'pending' | 'downNodes'>;
+
 /** The nodes that differ from the stack file, and that the plan leaves out. */
-export function nodesLeftOut({ nodes, pending = [] }: Pick<RollPlan, 'nodes' | 'pending'>): string[] {
-  return [...new Set(pending.map(({ name }) => name))].filter((name) => !nodes.some((node) => node.name === name));
+export function nodesLeftOut({ nodes, pending = [], downNodes = [] }: Selected): string[] {
+  const others = pending.map(({ name }) => name).filter((name) => !nodes.some((node) => node.name === name));
+  return [...new Set([...others, ...downNodes])];
+}
+
+/** What this run changes after its last node. If it leaves out a node, a later run does that. */
+export function lastChangesOf(plan: Selected & Partial<RollPlan>): ResourceChange[] {
+  return nodesLeftOut(plan).length > 0 ? [] : (plan.remaining ?? []);
 }
 
 /**

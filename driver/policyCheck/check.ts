@@ -14,6 +14,7 @@ import { CHANGE_POLICIES, controlPlanesByOne, type ChangePolicyConfig, type Pend
 import { FindingCollector, type PolicyMessage } from '../engine/policyPacks/policyFindings';
 import { readPolicyFile } from '../engine/policyPacks/policyConfig';
 import { OWN_PACK } from '../engine/policyPacks/policyPacks';
+import { usersLosses, type UsersLoss } from '../engine/state/usersResources';
 import { plannedChanges, type PlannedChange } from './plannedChanges';
 import { asRolledOut } from './rolloutChanges';
 
@@ -26,6 +27,8 @@ export interface PolicyReport {
   changes: PlannedChange[];
   /** Only for a rollout: what the planner does to each node, in its order. */
   rollout?: PlannedNode[];
+  /** What the changes delete or replace of the user's own program. */
+  usersLosses?: UsersLoss[];
   findings: PolicyMessage[];
   /** Checks that need values which a preview does not know. The engine repeats them during the update. */
   postponed: PolicyMessage[];
@@ -75,6 +78,7 @@ export async function checkStack(stack: Stack, packs: string[], planner?: Rollou
     stack: stack.name,
     resources: changes.all().length,
     ...pending,
+    usersLosses: usersLosses(changes.all()),
     findings: [...collector.findings(changes), ...checked.findings, ...refusals.map(plannerNote)],
     postponed: [...collector.postponed(changes), ...checked.postponed],
     ...(isBlocked(checked) && !collector.blocks && !isBlocked(check(true)) && { passesAsRollout: true }),

@@ -1,16 +1,22 @@
-import type { PlannedNode } from '../plan/rollPlan';
+import type { PolicyCheck } from '../run/results';
 import { whyOf } from '../show/reasons';
-import type { PolicyReport } from './check';
+import { isBlocked, type PolicyReport } from './check';
 
-/** These fields are the same as in `plan --json`. */
-type NodeJson = Pick<PlannedNode, 'name' | 'action' | 'from' | 'to'> & { why: string[] };
-
-type ReportJson = Omit<PolicyReport, 'rollout'> & { nodes?: NodeJson[] };
-
-export function reportJson({ rollout, ...report }: PolicyReport): ReportJson {
+export function reportJson(report: PolicyReport): PolicyCheck {
+  const { stack, resources, changes, rollout, findings, postponed, passesAsRollout } = report;
   const nodes = rollout?.map((node) => {
     const { name, action, from, to } = node;
     return { name, action, from, to, why: whyOf(node) };
   });
-  return { ...report, ...(nodes && { nodes }) };
+  const ok = !isBlocked(report);
+  return {
+    ok,
+    stack,
+    resources,
+    changes,
+    findings,
+    postponed,
+    ...(nodes && { nodes }),
+    ...(passesAsRollout && { passesAsRollout }),
+  };
 }

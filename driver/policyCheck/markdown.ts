@@ -48,6 +48,7 @@ function changes({ changes: all, rollout = [], resources }: PolicyReport): strin
     ...byNode(planned).flatMap(([, ofNode]) =>
       byAction(ofNode).map(([action, same]) => ({
         node: same[0]?.node,
+        urn: same[0]?.urn,
         line: `**${action}** ${markdownText(same.map(described).join(', '))}`,
       })),
     ),

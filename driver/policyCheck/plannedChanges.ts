@@ -5,6 +5,7 @@ export const ACTIONS = ['replace', 'delete', 'create', 'update', 'other'] as con
 /** The pending change of a resource. */
 export interface PlannedChange {
   action: (typeof ACTIONS)[number];
+  urn: string;
   /** `NodeReady` */
   type: string;
   name: string;
@@ -20,7 +21,7 @@ export function plannedChanges(changes: ResourceChange[]): PlannedChange[] {
     const action = actionOf(change);
     const paths = action === 'update' || action === 'replace' ? (change.paths ?? []) : [];
     const type = change.type.split(/[:/]/).at(-1) ?? change.type;
-    return { action, type, name: change.name, node: change.node, paths };
+    return { action, urn: change.urn, type, name: change.name, node: change.node, paths };
   });
 }
 

@@ -7,6 +7,7 @@ import { groupedBy } from '../run/format';
 import { isUsersResource } from '../run/urn';
 import { shownAction } from '../show/planView';
 import { reasonsText } from '../show/reasons';
+import { usersLossLines } from '../show/usersResources';
 import type { PolicyReport } from './check';
 
 /** Formats the report for the terminal. */
@@ -18,9 +19,12 @@ export function textReport(report: PolicyReport, lines: NodeLines): string {
     );
     return [`${node}  (${nodeLocationText(lines, node)})`, ...body].join('\n');
   });
-  return [...groups, ...rolloutLines(report), `${report.stack}: ${policySummary(report)}.${rolloutHint(report)}`].join(
-    '\n\n',
-  );
+  return [
+    ...groups,
+    ...rolloutLines(report),
+    ...usersLossLines(report.usersLosses ?? []),
+    `${report.stack}: ${policySummary(report)}.${rolloutHint(report)}`,
+  ].join('\n\n');
 }
 
 function rolloutLines({ rollout = [] }: PolicyReport): string[] {

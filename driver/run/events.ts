@@ -121,6 +121,9 @@ export const runEvent = z.discriminatedUnion('type', [
     options: z.record(z.string(), z.unknown()).describe('options of the command line'),
     reason: z.string().optional().describe('--reason'),
   }),
+  event('run.planned', 'a plan was made; nothing is changed yet', {
+    nodes: z.array(z.string()).describe('the nodes that wait for a change, also those that this run leaves out'),
+  }),
   event('run.started', 'the plan is confirmed, and changes begin', {
     runId: z.string(),
     command: z.string(),

@@ -5,7 +5,7 @@ import type { PublishedFinding as Finding, WayOut } from '@prox-ops/operations/r
  * They are written out, because the types of the internal objects would make a user's compiler read those of every client.
  */
 
-export type { LoggedEvent as RunEvent, RunFinishedEvent as RunResult } from './events';
+export type { LoggedEvent as RunEvent } from './events';
 
 export type { Finding };
 
@@ -31,10 +31,60 @@ export interface NodeUpdate {
   to: string;
 }
 
+/** A change with its place in the run, for `beforeNode` and `afterNode`. */
 export interface NextNode extends NodeUpdate {
   /** How many changes of this run come before it. */
   index: number;
   of: number;
+}
+
+/** What a run has done to one node. */
+export interface NodeRecord {
+  name: string;
+  role: string;
+  /** How its last change has ended, as in the event `node.finished`. `under way`: the run has ended in the middle of it. */
+  outcome:
+    | 'replaced'
+    | 'upgraded'
+    | 'updated'
+    | 'configured'
+    | 'rebooted'
+    | 'restarted'
+    | 'added'
+    | 'removed'
+    | 'finished'
+    | 'refused'
+    | 'locked'
+    | 'restored'
+    | 'rolled back'
+    | 'unfinished'
+    | 'under way'
+    | 'not started';
+  /** It has got all the changes that the run has planned for it. */
+  done: boolean;
+  /** What went wrong. */
+  message?: string;
+}
+
+export interface RunRecord {
+  /** The nodes of the confirmed plan, in its order. */
+  nodes: NodeRecord[];
+  /** The nodes that still wait for a change: those that are not done, then those that the run has left out. */
+  remaining: string[];
+}
+
+/** The event `run.finished`, with the record of its run. */
+export interface RunResult {
+  v: 1;
+  /** Id of the run, which `prox-ops report` takes. */
+  run: string;
+  at: string;
+  type: 'run.finished';
+  outcome: 'done' | 'nothing to do' | 'incomplete' | 'paused' | 'stopped' | 'failed';
+  ms: number;
+  exitCode: number;
+  message?: string | undefined;
+  record: RunRecord;
 }
 
 export interface PlanNode extends NodeUpdate {
@@ -65,7 +115,7 @@ export interface Plan {
   prepare: { urn: string; ops: string[] }[];
   /** Resources that change after the last node. */
   inPlace: { urn: string; ops: string[] }[];
-  /** The resources of your own program among them that are deleted or replaced. `type` is Pulumi's. */
+  /** The resources of your own program that this run deletes or replaces. `type` is Pulumi's. */
   ownResources: { urn: string; type: string; name: string; action: 'delete' | 'replace' }[];
   /** What these changes do to running VMs. */
   effects: { vm: string; effect: string; why: string[] }[];
@@ -188,6 +238,51 @@ export interface Health {
   node?: string;
   /** The log of an application has no lines, but the `command` that shows it. */
   logs?: { source: string; lines: string[]; trouble?: string; command?: string }[];
+}
+
+export interface PolicyFinding {
+  policy: string;
+  /** What the policy protects against. */
+  description: string;
+  /** `mandatory` blocks the change. */
+  level: string;
+  message: string;
+  /** Absent: it is about the whole stack. */
+  urn?: string | undefined;
+  node?: string | undefined;
+}
+
+/** What the policies say about the pending changes. */
+export interface PolicyCheck {
+  /** No mandatory policy is violated. */
+  ok: boolean;
+  stack: string;
+  /** How many were checked. */
+  resources: number;
+  findings: PolicyFinding[];
+  /** Checks that need values which only the update knows. */
+  postponed: PolicyFinding[];
+  /** The resources that would change. */
+  changes: { action: string; urn: string; type: string; name: string; node?: string | undefined; paths: string[] }[];
+  /** Only with `roll`: what happens to each node. */
+  nodes?: (Omit<NodeUpdate, 'role'> & { why: string[] })[];
+  /** It has violations, but would have none as a rollout. */
+  passesAsRollout?: true;
+}
+
+export interface SavedBackup {
+  /** A path or an S3 address. */
+  address: string;
+  created: string;
+  bytes: number;
+  /** Paths of the project's files in it. */
+  files: string[];
+  /** Paths of the project's other files. That of a whole folder ends with a slash. */
+  lacks: string[];
+  /** Older archives that were removed. */
+  pruned: string[];
+  /** What failed, although the archive was saved. */
+  warnings: string[];
 }
 
 /** The release that the stack file now asks for. */

@@ -1,5 +1,7 @@
-import type { Actor, RunOutcome, LoggedEvent, RunEvent, RunNode } from './events';
+import type { Actor, LoggedEvent, RunEvent, RunNode } from './events';
 import type { Phase } from './phases';
+import { recordOf } from './record';
+import type { NodeRecord, RunRecord } from './results';
 
 /** Version of the JSON report. */
 const REPORT_VERSION = 1;
@@ -29,7 +31,7 @@ export interface NodeReport {
   actions?: RunNode['actions'];
   /** What the run was to change, in words. Event logs before 0.5.0 lack it. */
   changes?: string[];
-  outcome: RunOutcome | 'not started' | 'under way';
+  outcome: NodeRecord['outcome'];
   startedAt?: string;
   ms: number;
   /** Milliseconds of each finished phase. */
@@ -69,6 +71,7 @@ export interface RunReport {
   interrupted: string[];
   notices: string[];
   nodes: NodeReport[];
+  remaining: RunRecord['remaining'];
 }
 
 /** Builds the report of a run from its events. All report formats use it. @throws RangeError without events. */
@@ -76,6 +79,7 @@ export function reportOf(events: readonly LoggedEvent[]): RunReport {
   const [first] = events;
   const last = events.at(-1);
   if (!first || !last) throw new RangeError('expected at least one event, found none');
+  const record = recordOf(events);
   const report: RunReport = {
     v: REPORT_VERSION,
     run: first.run,
@@ -91,7 +95,8 @@ export function reportOf(events: readonly LoggedEvent[]): RunReport {
     reconciled: [],
     interrupted: [],
     notices: [],
-    nodes: nodeReports(events, last.at),
+    nodes: nodeReports(events, record, last.at),
+    remaining: record.remaining,
   };
   for (const event of events) addToRun(report, event);
   return report;
@@ -118,7 +123,8 @@ function addToRun(report: RunReport, event: LoggedEvent): void {
   }
 }
 
-function nodeReports(events: readonly LoggedEvent[], endedAt: string): NodeReport[] {
+/** Adds times and details to the outcomes of the record. */
+function nodeReports(events: readonly LoggedEvent[], record: RunRecord, endedAt: string): NodeReport[] {
   const nodes = new Map<string, NodeReport>();
   const nodeNamed = (name: string): NodeReport => {
     const node = nodes.get(name) ?? notStarted(name);
@@ -134,6 +140,8 @@ function nodeReports(events: readonly LoggedEvent[], endedAt: string): NodeRepor
     else if (event.type !== 'progress' && 'node' in event)
       addToNode(nodeNamed(event.node), event, evacuated[event.node]?.bytes ?? 0);
   }
+  for (const { name, outcome, message } of record.nodes.filter(({ outcome }) => outcome !== 'not started'))
+    Object.assign(nodeNamed(name), { outcome, ...(message !== undefined && { message }) });
   for (const node of nodes.values()) {
     if (node.outcome === 'under way' && node.startedAt !== undefined) node.ms = between(node.startedAt, endedAt);
     endOpenSpans(node, endedAt, 'under way');
@@ -171,8 +179,7 @@ function addToNode(node: NodeReport, event: LoggedEvent, evacuatedBytes: number)
   if (event.type === 'node.finished') {
     endOpenSpans(node, at, 'failed');
     // A rollback is a second replacement. The node's duration includes both.
-    Object.assign(node, { outcome: event.outcome, ms: node.ms + event.ms });
-    if (event.message !== undefined) node.message = event.message;
+    node.ms += event.ms;
   }
 }
 

@@ -1,10 +1,11 @@
-import { once } from 'node:events';
 import { ExitCode } from './exit';
 import type { Callback, CommandMessage, ScriptAnswer } from './scriptMessages';
 
 /** The script that has started this command through `prox-ops/driver`. It takes the place of the person at the terminal. */
 export class CallingScript {
   private beforeExit: (() => void) | undefined;
+  /** Ends the open question. */
+  private settle: ((refusal: string | undefined) => void) | undefined;
 
   constructor(private readonly callbacks: string[]) {
     // No one would read what the run does next. It ends like one that was killed, so the next one resumes it.
@@ -13,7 +14,9 @@ export class CallingScript {
       process.exit(ExitCode.interrupted);
     };
     if (!process.connected) end();
-    process.once('disconnect', end);
+    // While the run waits for an answer, it is between two nodes, and can stop cleanly.
+    process.once('disconnect', () => (this.settle ? this.settle('the script has ended') : end()));
+    process.on('message', ({ refusal }: ScriptAnswer) => this.settle?.(refusal));
     process.channel?.unref();
   }
 
@@ -26,12 +29,20 @@ export class CallingScript {
     process.send?.(message, () => undefined);
   }
 
-  /** @returns why the script refuses; undefined if it agrees. */
-  async ask(callback: Callback, argument: unknown): Promise<string | undefined> {
-    const answered = once(process, 'message') as Promise<[ScriptAnswer]>;
+  /**
+   * @param signal ends the wait for a script that does not answer.
+   * @returns why the script refuses; undefined if it agrees.
+   */
+  async ask(callback: Callback, argument: unknown, signal?: AbortSignal): Promise<string | undefined> {
+    const stop = (): void => this.settle?.('it was asked to stop');
+    const answered = new Promise<string | undefined>((resolve) => (this.settle = resolve));
+    signal?.addEventListener('abort', stop);
     process.channel?.ref();
-    this.send({ type: 'question', callback, argument });
-    const [{ refusal }] = await answered;
+    if (signal?.aborted) stop();
+    else this.send({ type: 'question', callback, argument });
+    const refusal = await answered;
+    this.settle = undefined;
+    signal?.removeEventListener('abort', stop);
     process.channel?.unref();
     return refusal;
   }

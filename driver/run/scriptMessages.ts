@@ -4,7 +4,7 @@ import type { LoggedEvent } from './events';
 /* What passes between a script (driver/api) and the command that it has started. Both are of the same release. */
 
 /** The callbacks of a script that a run waits for. */
-export type Callback = 'confirm' | 'beforeNode';
+export type Callback = 'confirm' | 'beforeNode' | 'afterNode';
 
 export type CommandMessage =
   | { type: 'event'; event: LoggedEvent }

@@ -43,6 +43,7 @@ export function eventText(
       return `prepare: done in ${duration(event.ms)}`;
     case 'batch.started':
       return `${event.nodes.join(', ')}: replaced at the same time (up to ${event.limit} workers)`;
+    case 'run.planned':
     case 'plan.values':
     case 'stage.started':
     case 'phase.started':

@@ -18,7 +18,7 @@ const ownersCallback = new AsyncLocalStorage<{ isRunning: boolean }>();
 const queues = new Map<string, Promise<unknown>>();
 
 export const IN_CALLBACK =
-  'The callback of edit() cannot call edit(), release(), up(), roll() or abort(), because it holds the lock of the ' +
+  'The callback of edit() cannot call edit(), release(), up(), roll(), rollback() or abort(), because it holds the lock of the ' +
   'stack file. Make that call after edit() has returned.';
 
 /** Another writer was in the way, and the file is as that one has left it. */

@@ -38,10 +38,11 @@ describe('a script in a project that has prox-ops from Git', () => {
     const script = `
       import { ClusterStack } from 'prox-ops/driver';
       import { addWorkers } from './out/workers.mjs';
+      import { rollOrRevert } from './out/checkAndRevert.mjs';
       const stack = new ClusterStack();
       const onEvent = (event) => console.log(JSON.stringify(event));
       const run = { onEvent, confirm: () => true };
-      const failure = ({ name, message, exitCode, findings }) => ({ name, message, exitCode, findings });
+      const failure = (error) => ({ ...error, name: error.name, message: error.message });
       console.log('result', JSON.stringify((await (async () => { ${body} })().catch(failure)) ?? {}));`;
     writeFileSync(join(engine.project, 'script.mjs'), script);
     return engine.start(process.execPath, ['script.mjs']);
@@ -108,6 +109,11 @@ describe('a script in a project that has prox-ops from Git', () => {
   it('builds the cluster', async () => {
     const { result } = await succeeds('return [await stack.up(run), await stack.status()];');
     assert.deepEqual([result[0].outcome, result[1].nodes.length], ['done', BUILT.length]);
+    const added = result[0].record.nodes.map(({ name, outcome }: Record<string, string>) => `${name} ${outcome}`);
+    assert.deepEqual(
+      added.sort(),
+      BUILT.map((name) => `${name} added`),
+    );
     await engine.lab.armed();
     nas = nasNow();
     assert.ok(nas);
@@ -148,7 +154,7 @@ describe('a script in a project that has prox-ops from Git', () => {
       nodes.map(({ name, action }) => `${action} ${name}`);
     assert.deepEqual(changes(result.shown).sort(), NODES.map((name) => `replace ${name}`).sort());
     assert.deepEqual(changes(result.shown), changes(result.plan));
-    assert.deepEqual([result.error.exitCode, machines()], [130, before]);
+    assert.deepEqual([result.error.exitCode, result.error.stoppedBy, machines()], [130, 'confirm', before]);
   });
 
   it('stops cleanly when beforeNode throws, with the error of the script', async () => {
@@ -168,7 +174,7 @@ describe('a script in a project that has prox-ops from Git', () => {
       const stop = new AbortController();
       const abortAtDrain = (event) => event.type === 'phase.started' && event.phase === 'drain' && stop.abort();
       await stack.roll({ ...run, nodes: ['k8s-work-1'], onEvent: abortAtDrain, signal: stop.signal });`);
-    assert.equal(result.exitCode, 130, result.message);
+    assert.deepEqual([result.exitCode, result.stoppedBy], [130, 'signal'], result.message);
     assert.equal(await cordoned(engine, 'k8s-work-1'), false);
   });
 
@@ -211,6 +217,15 @@ describe('a script in a project that has prox-ops from Git', () => {
     assert.deepEqual(nasNow(), nas);
   });
 
+  it('gets the kubeconfig, the check of the policies, and a backup', async () => {
+    writeFileSync(join(dirname(engine.project), 'passphrase'), 'a passphrase for the archive');
+    const { result } = await succeeds(`
+      const { kind } = JSON.parse(await stack.kubeconfig());
+      const { bytes } = await stack.backup({ file: '../script.age', passphraseFile: '../passphrase' });
+      return [kind, (await stack.check()).ok, bytes > 0];`);
+    assert.deepEqual(result, ['Config', true, true]);
+  });
+
   it('rolls two stacks at once', async () => {
     const other = await EngineLab.start({ base: BASE + 1, nodes: ['k8s-ctrl-1'], rollout: { healthPasses: 1 } });
     try {
@@ -236,5 +251,14 @@ describe('a script in a project that has prox-ops from Git', () => {
     } finally {
       await other.close();
     }
+  });
+
+  it('reverts the node after which its own check fails', async () => {
+    const { result } = await call(`
+      await stack.release({ talos: 'v1.12.5' });
+      let calls = 0;
+      await rollOrRevert(stack, async () => ++calls < 2);`);
+    assert.match(result.message, /^k8s-ctrl-\d has failed the check, and was rolled back\./);
+    assert.deepEqual(new Set(Object.values(talosVersions(engine))), new Set([NEW]));
   });
 });

@@ -43,3 +43,31 @@ describe('the question of a script before each node', () => {
     assert.deepEqual(asked, ['w2 0/1']);
   });
 });
+
+describe('the question of a script after each node', () => {
+  for (const method of [undefined, 'upgrade'] as const)
+    it(`stops the method ${method ?? 'replace'} after the last node, which can then be rolled back`, async () => {
+      const site = await Scenario.start({ nodes: NODES, keepsDisks: true, ...(method && { method }) });
+      const { asked, whyNotNode } = asking(site, 'w2');
+      await site.expect(130, site.roll('laptop', { whyStopAfterNode: whyNotNode }));
+      assert.deepEqual(asked, ['w1 0/2', 'w2 1/2']);
+      assert.match(site.message, /^The run stopped after w2, because the shop is busy/);
+      await site.expect(0, site.rollback('w2'));
+      assert.deepEqual([site.outcomeOf('w1'), site.outcomeOf('w2')], [method ? 'upgraded' : 'replaced', 'rolled back']);
+    });
+
+  it('leaves the next node alone, and advises to continue with that one', async () => {
+    const site = await Scenario.start({ nodes: NODES, keepsDisks: true });
+    await site.expect(130, site.roll('laptop', { whyStopAfterNode: asking(site, 'w1').whyNotNode }));
+    assert.deepEqual(site.phasesOf('w2'), []);
+    assert.match(site.message, /To continue: npx prox-ops roll --nodes w2$/);
+    await site.assertRecovers();
+  });
+
+  it('is asked for all workers of a batch once the last one is back', async () => {
+    const site = await Scenario.start({ nodes: NODES, keepsDisks: true, parallel: 2 });
+    const { asked, whyNotNode } = asking(site);
+    await site.expect(0, site.roll('laptop', { whyStopAfterNode: whyNotNode }));
+    assert.deepEqual(asked, ['w1 0/2', 'w2 1/2']);
+  });
+});

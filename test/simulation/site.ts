@@ -256,7 +256,10 @@ export class SimulatedSite implements Site {
   /** Runs `prox-ops roll --yes`. */
   roll(
     host = 'laptop',
-    flags: Pick<RollOptions, 'replace' | 'nodes' | 'maxNodes' | 'whyNotNode' | 'plansAgain' | 'failedReleases'> = {},
+    flags: Pick<
+      RollOptions,
+      'replace' | 'nodes' | 'maxNodes' | 'whyNotNode' | 'whyStopAfterNode' | 'plansAgain' | 'failedReleases'
+    > = {},
   ): Run {
     const { nodes, parallel } = this.request;
     const confirm = (): Promise<boolean> => Promise.resolve(true);
@@ -384,12 +387,13 @@ export class SimulatedSite implements Site {
 
   private log(process: Process, notices: string[]): RunLog {
     let plans = 0;
-    const first = this.events.length;
+    const events: LoggedEvent[] = [];
     const shown = this.world.truth.watchRun(process, process.step);
     const emit = (event: LoggedEvent): void => {
       if (process.alive) shown.onEvent(event);
       if (event.type === 'preflight' && plans++ === 0) this.wasReady = event.blockers.length === 0;
       this.events.push(event);
+      events.push(event);
       this.onEvent(event, process);
       if (event.type === 'phase.started') process.phase = `${event.phase} ${event.node}`;
       if (event.type === 'node.finished') process.phase = '';
@@ -401,17 +405,17 @@ export class SimulatedSite implements Site {
       const text = this.world.story && process.alive ? eventText(event) : undefined;
       if (text !== undefined) this.world.tell(`${process.name}: ${text}`);
     };
-    const unused = { events: [], listen: () => undefined, noteChange: () => undefined };
+    const unused = { listen: () => undefined, noteChange: () => undefined };
     const progress = (message: string, node?: string): void => emit({ type: 'progress', node, message } as LoggedEvent);
     const reconciled = (what: string): void => emit({ type: 'run.reconciled', what } as LoggedEvent);
     const notice = (subject: string, message: string): void =>
       emit({ type: 'notice', subject, message } as LoggedEvent);
-    const hasChanged = (): boolean => showsChange(this.events.slice(first));
+    const hasChanged = (): boolean => showsChange(events);
     const attach = (node: string, text: string): string => {
       this.attached.set(node, text);
       return `${node}.log`;
     };
-    return { emit, reconciled, progress, notice, attach, hasChanged, ...unused } as unknown as RunLog;
+    return { events, emit, reconciled, progress, notice, attach, hasChanged, ...unused } as unknown as RunLog;
   }
 }
 

@@ -12,11 +12,12 @@ import { checkExisting, deleteSecrets, keepCopy, shouldDeleteSecrets } from '../
 import { keptDisks } from '../../features/destroy/keptDisks';
 import { type SourceReport, surveyLosses } from '../../features/destroy/survey';
 import { refuseUndeletable } from '../../features/destroy/proxmoxSettings';
-import { deletedVms, planTeardown, runNodes, shownMachines, tearDown } from '../../features/destroy/tearDown';
+import { deletedVms, planTeardown, shownMachines, tearDown } from '../../features/destroy/tearDown';
 import { destroyPlanText } from '../../features/destroy/view';
 import { waitForStackLock } from '../../engine/pulumi/engine';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { RecordFile } from '../../features/rebuild/record';
+import type { RunNode } from '../../run/events';
 import { inSession } from '../inSession';
 import { AFTER_DESTROY, nextText } from '../situation/read';
 import type { RunSession } from '../../run/session';
@@ -102,12 +103,25 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
     confirmedLosses: teardown.ofUser.deleted.map(({ urn }) => ({ urn, action: 'delete' })),
   };
   return inSession({ project, stack, command: 'destroy', options }, (session) =>
-    destroyCluster({ project, stack, config, session, held, deletesSecrets, etcd, record, options, consents }),
+    destroyCluster({
+      project,
+      stack,
+      config,
+      session,
+      held,
+      deletesSecrets,
+      etcd,
+      record,
+      options,
+      consents,
+      nodes: teardown.nodes,
+    }),
   );
 }
 
 interface Run extends OpenedStack {
   session: RunSession;
+  nodes: RunNode[];
   held: HeldSecrets | undefined;
   deletesSecrets: boolean;
   etcd: EtcdSafeguard;
@@ -134,7 +148,7 @@ async function destroyCluster(run: Run): Promise<{ done: string }> {
   }
   log.notice('etcd', etcd.lines.join('\n'));
   record.reset(held && fingerprint(held.bundle), etcd.snapshot);
-  log.emit({ type: 'run.started', runId, command: 'destroy', stack: stack.name, holder, nodes: runNodes(config) });
+  log.emit({ type: 'run.started', runId, command: 'destroy', stack: stack.name, holder, nodes: run.nodes });
   const { scope, unreachableHosts, dataVms } = await tearDown(stack, config, session, run.consents);
   const left = scope.kept.filter(({ why }) => why !== 'the Talos secrets');
   for (const { urn, why } of left) log.notice(splitUrn(urn).name, `It was not deleted: ${ended(why)}`);

@@ -1,4 +1,3 @@
-import { named } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { say, sayResult } from '../../../tools/print';
 import { openStack, type Project } from '../../engine/project/project';
@@ -7,7 +6,7 @@ import { ownNode } from '../../rollout/guards/ownNode';
 import { Blocked, ExitCode } from '../../run/exit';
 import { preflightEvent, publishedFindings } from '../../run/publishedFindings';
 import { overrideSettings, settingsFrom } from '../../stack/settings';
-import { confirmed } from '../ask';
+import { confirmed, requireTerminal } from '../ask';
 import { inSession } from '../inSession';
 import { projectFrom, type RunOptions } from './options';
 
@@ -33,11 +32,12 @@ export async function hostDrainCommand(host: string, options: HostCommandOptions
       `${host} cannot be drained from here, because this command runs on its node ${ownNode()}. Run it on another machine.`,
     );
   if (!isBlocked && options.json !== true) say(hostPlanText(host, plan));
-  if (!isBlocked && names.length > 0 && !(await confirmed(`Drain and shut down ${named(names)}?`, 'yes', options.yes)))
-    return ExitCode.interrupted;
+  if (!isBlocked && names.length > 0) requireTerminal(options.yes);
   return inSession({ project, stack, command: 'host drain', arguments: [host], options }, (session) => {
     if (options.json === true) session.log.emit(preflightEvent(plan.findings));
-    return drainHost({ stack, ...session }, host, plan);
+    return drainHost({ stack, ...session }, host, plan, (question) =>
+      session.aside(() => confirmed(question, 'yes', options.yes)),
+    );
   });
 }
 

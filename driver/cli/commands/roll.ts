@@ -22,7 +22,7 @@ import { CLUSTER_VARIABLE } from '../../../config/automation/rolloutWorkflow';
 import { withPlanOptions, type PlanFlags } from './planOptions';
 import { planText } from '../../show/planView';
 import { projectFrom, type RunOptions } from './options';
-import { EMPTY_REPORT, type RollOptions } from '../../rollout/common/update';
+import { EMPTY_REPORT, type NodeQuestion, type RollOptions } from '../../rollout/common/update';
 import type { PreflightReport } from '../../plan/preflightReport';
 import { callingScript } from '../../run/script';
 import { secrets } from '../../run/secretFilter';
@@ -88,7 +88,8 @@ async function rollNow({ project, given, previewed, unattended }: Request): Prom
         whyPaused: async () => (await whyPaused()) ?? whyBehind(),
         afterLastUpdate: (run) => noteFullUpdate(run).then(() => files.record({ isComplete: !unattended })),
         policyPacks: packsFor(options, log),
-        whyNotNode: beforeNodeOfScript(),
+        whyNotNode: questionOfScript('beforeNode', session.signal),
+        whyStopAfterNode: questionOfScript('afterNode', session.signal),
         plansAgain: unattended !== undefined || callingScript() !== undefined,
         confirm: async (plan, report = EMPTY_REPORT) => {
           const why = await whyBehind();
@@ -139,9 +140,9 @@ async function confirm(
   return confirmed(question, 'yes', yes);
 }
 
-function beforeNodeOfScript(): RollOptions['whyNotNode'] {
+function questionOfScript(callback: 'beforeNode' | 'afterNode', signal: AbortSignal): NodeQuestion | undefined {
   const script = callingScript();
-  if (!script?.has('beforeNode')) return undefined;
+  if (!script?.has(callback)) return undefined;
   return ({ name, role, action, from, to }, position) =>
-    script.ask('beforeNode', { name, role, action, from, to, ...position } satisfies NextNode);
+    script.ask(callback, { name, role, action, from, to, ...position } satisfies NextNode, signal);
 }

@@ -9,12 +9,12 @@ import { connectKubernetes, proxmoxToken } from '../../engine/access/access';
 import { bestEffort } from '../../rollout/common/bestEffort';
 import { refuseOldProxmox } from '../../features/init/checks';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks/policyPacks';
-import { Blocked, CommandError, ExitCode, notConfirmed } from '../../run/exit';
+import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { updateDigest, isStackUpToDate, noteFullUpdate, prepareSkip } from '../../rollout/common/lastUpdate';
-import { consentsTo, withPermissions, type NodeUpdateOptions, type RollOptions } from '../../rollout/common/update';
+import type { NodeUpdateOptions, RollOptions } from '../../rollout/common/update';
 import { planPorts } from '../../plan/ports';
-import { applyWithoutDrain, NeedsRollout, permissionsOfUp } from '../../rollout/commands/withoutDrain';
+import { applyWithoutDrain, confirmUp, NeedsRollout } from '../../rollout/commands/withoutDrain';
 import { openStack, type Project } from '../../engine/project/project';
 import { requireAddOnFiles } from '../../stack/firstBuildFiles';
 import { stackConfig } from '../../stack/stackFile';
@@ -45,7 +45,6 @@ import { canAsk, confirmed as agrees } from '../ask';
 import { addOwnershipTags } from '../../engine/repairs/ownershipTags';
 import { promptAboutLosses } from '../../features/firstBuild/losses';
 import { mayLoseData, usersLosses, type UsersLoss } from '../../engine/state/usersResources';
-import type { Consents } from '../../engine/pulumi/engine';
 import { usersLossActions, usersLossLines } from '../../show/usersResources';
 import { clusterPorts } from '../../engine/access/ports';
 
@@ -85,7 +84,7 @@ async function runUp(options: UpCommandOptions, project: Project, stack: Stack):
       forRoll = planned.forRoll;
       return { continues: ExitCode.blocked };
     }
-    const seen = await applyPlan(up, planned, await confirmPlan(up, planned));
+    const seen = await applyPlan(up, planned);
     await recordResult(up, seen);
     await requireEffect(up, planned);
     return { done: await reportResult(up, planned, seen) };
@@ -145,31 +144,28 @@ async function continueWithRoll(options: UpCommandOptions, previewed: RollOption
   return (await import('./roll.js')).rollCommand(options, previewed);
 }
 
-/** Applies the policies to the plan, asks about everything that it would lose, and permits only that. */
-async function confirmPlan({ options, session, run, config, found }: UpRun, planned: PlannedBuild): Promise<Consents> {
+/** Applies the policies to the plan, and asks about everything that it would lose. */
+async function isAccepted({ options, session, run, config, found }: UpRun, planned: PlannedBuild): Promise<boolean> {
   const { plan, first } = planned;
   requireCluster(plan);
   if (first && first.etcd !== 'runs' && options.empty !== true)
     await refuseOldDataDisks(run.stack, config, found, 'up');
   await enforceChangePolicies(run, plan);
   await showValues(session, plan, !options.json);
-  await confirmLosses(session, await promptAboutLosses(run.stack, config, planned), options.yes);
-  const losses = usersLosses(plan.changes);
-  await confirmUsersLosses(session, losses, options.yes);
-  return consentsTo(run.log, plan.deletions, losses);
+  return (
+    (await confirmLosses(session, await promptAboutLosses(run.stack, config, planned), options.yes)) &&
+    confirmUsersLosses(session, usersLosses(plan.changes), options.yes)
+  );
 }
 
 /** First the new settings of the nodes, and then the whole stack, unless nothing is left for that update. */
-async function applyPlan(
-  { run, config, files }: UpRun,
-  planned: PlannedBuild,
-  consents: Consents,
-): Promise<SeenInUpdate> {
-  const { plan, changes } = planned;
+async function applyPlan(up: UpRun, planned: PlannedBuild): Promise<SeenInUpdate> {
+  const { run, config, files } = up;
+  const { plan } = planned;
+  const { confirmed, settings } = await confirmUp(run, config, planned, () => isAccepted(up, planned));
   await files.record();
-  const confirmed = withPermissions({ ...run, ...consents }, permissionsOfUp(plan));
   const skipUpdate = await prepareSkip(run, plan.changes);
-  const recorded = await applyWithoutDrain(confirmed, config, { plan, changes });
+  const recorded = await applyWithoutDrain(confirmed, plan, settings);
   const isDone = (await skipUpdate(recorded)) || (await isStackUpToDate(run, plan.changes));
   return isDone ? NOTHING_SEEN : updateAll(confirmed, config, planned);
 }
@@ -221,18 +217,22 @@ async function reportResult(
   return upText(config.cluster.name, { isNew, hasChanged, differing }, situation);
 }
 
-async function confirmLosses({ aside, log }: RunSession, question: string | undefined, yes?: boolean): Promise<void> {
-  if (question === undefined) return;
+async function confirmLosses(
+  { aside, log }: RunSession,
+  question: string | undefined,
+  yes?: boolean,
+): Promise<boolean> {
+  if (question === undefined) return true;
   if (yes) log.notice('cluster', `${question} Confirmed with --yes.`);
-  if (!(await aside(() => agrees(question, 'yes', yes)))) throw notConfirmed();
+  return aside(() => agrees(question, 'yes', yes));
 }
 
 /** Without a terminal, only a loss of data needs `--yes`: each edit of a ConfigMap is a replacement. */
-async function confirmUsersLosses({ aside }: RunSession, losses: UsersLoss[], yes?: boolean): Promise<void> {
-  if (!losses.some((loss) => mayLoseData(loss) || canAsk())) return;
+async function confirmUsersLosses({ aside }: RunSession, losses: UsersLoss[], yes?: boolean): Promise<boolean> {
+  if (!losses.some((loss) => mayLoseData(loss) || canAsk())) return true;
   const actions = usersLossActions(losses).join(', and ');
   const question = [...usersLossLines(losses), `Apply the changes, and ${actions}?`].join('\n');
-  if (!(await aside(() => agrees(question, 'yes', yes)))) throw notConfirmed();
+  return aside(() => agrees(question, 'yes', yes));
 }
 
 /** What `up` has done, and why the cluster does not run as usual, if that is so. */

@@ -22,7 +22,7 @@ import { hasProxmox } from '../../../config/nodes/metal';
 import { witnessesOf } from '../../engine/vms/doomed';
 import { findInterruptedCreations } from '../../engine/vms/interruptedCreations';
 import { otherCaFindings } from '../../engine/access/otherCas';
-import { GUARD_TYPE, guardOf, readState } from '../../engine/state/state';
+import { GUARD_TYPE, guardOf, readState, type StackState } from '../../engine/state/state';
 import { splitUrn } from '../../run/urn';
 import { proxmoxOf } from '../../engine/access/clients';
 import { withoutReferences, isUsersEntry } from '../../engine/state/usersEntries';
@@ -32,6 +32,8 @@ import { clusterPorts } from '../../engine/access/ports';
 
 export interface TeardownPlan {
   machines: VmOfState[];
+  /** For the event log, with the releases that they run. */
+  nodes: RunNode[];
   scope: Scope;
   /** Hosts that do not answer. Resources on them are kept. */
   unreachableHosts: string[];
@@ -69,7 +71,8 @@ export async function planTeardown(stack: Stack, config: StackConfig): Promise<T
     deleted: objects.filter(({ urn }) => deleted.includes(urn)),
     kept: objects.filter(({ urn }) => !deleted.includes(urn)),
   };
-  return { machines, unreachableHosts, scope, ofUser, dataVms: dataVmsIn(rows, config.cluster.name, ownerIn(state)) };
+  const dataVms = dataVmsIn(rows, config.cluster.name, ownerIn(state));
+  return { machines, nodes: runNodes(config, state), unreachableHosts, scope, ofUser, dataVms };
 }
 
 /**
@@ -136,7 +139,7 @@ export async function tearDown(
   const wait = { clock: clusterPorts(stack).clock, signal, report: log.progress };
   await waitForLocks(proxmox, vmIds, wait);
   if (hasProxmox(config)) await removeMemberships(proxmox.memberships, vmIds, wait);
-  const progress = new ClusterProgress(log, runNodes(config), 'delete VM');
+  const progress = new ClusterProgress(log, plan.nodes, 'delete VM');
   const onEvent = (event: EngineEvent): void => progress.add(event);
   const what = { targets: plan.scope.deleted, cluster: config.cluster.name, run: { runId } };
   await detachFromDeleted(stack, plan.scope.deleted, log.reconciled);
@@ -177,11 +180,11 @@ async function recordDeletedVms(stack: Stack, machines: VmOfState[], report: (wh
 }
 
 /** All nodes, as the event log shows them for a teardown. */
-export function runNodes(config: StackConfig): RunNode[] {
-  return planCluster(config).nodes.map(({ name, role, release }) => ({
+function runNodes(config: StackConfig, state: StackState): RunNode[] {
+  return planCluster(config).nodes.map(({ name, role }) => ({
     name,
     role,
-    from: release.talos,
+    from: state.releaseOf(name)?.talos,
     to: 'destroyed',
   }));
 }

@@ -27,7 +27,7 @@ const KEPT_SNAPSHOTS = 10;
 const KEPT_LOGS = 20;
 
 /** The events of a run that has only looked. All other logs stay: they show who changed what, and `orphans` needs them. */
-const WITHOUT_CHANGE: LoggedEvent['type'][] = ['run.opened', 'preflight', 'notice', 'run.finished'];
+const WITHOUT_CHANGE: LoggedEvent['type'][] = ['run.opened', 'run.planned', 'preflight', 'notice', 'run.finished'];
 
 const EVENT_LOG = /^\.jsonl$/;
 /** See `RunLog.attach`. */

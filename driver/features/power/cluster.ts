@@ -176,5 +176,5 @@ async function unitOf(
   });
   const talosOf = (name: string): string => nodes.find((node) => node.name === name)?.release.talos ?? '';
   const shown = machines.map(({ name, role }) => ({ name, role, talos: talosOf(name) }));
-  return { method, unit: { command, stack: stack.name, nodes: shown }, machines };
+  return { method, unit: { command, nodes: shown }, machines };
 }

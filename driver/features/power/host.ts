@@ -13,6 +13,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster, replacementOrder, targetOf } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { connectCluster } from '../../engine/access/access';
+import type { Permissions } from '../../engine/pulumi/engine';
 import { readState } from '../../engine/state/state';
 import { preflightReport } from '../../plan/preflightReport';
 import { absenceOf } from '../../plan/preflightRequest';
@@ -75,7 +76,12 @@ export function hostPlanText(host: string, plan: HostPlan): string {
 }
 
 /** Drains the nodes of the plan and shuts them down. The rollout lease names them until `resumeHost`. */
-export async function drainHost(run: NodeUpdateOptions, host: string, plan: HostPlan): Promise<ExitCode> {
+export async function drainHost(
+  run: NodeUpdateOptions,
+  host: string,
+  plan: HostPlan,
+  ask: (question: string) => Promise<boolean> = () => Promise.resolve(true),
+): Promise<ExitCode> {
   const { blockers } = bySeverity(plan);
   if (blockers.length > 0)
     throw new StoppedBeforeChange(
@@ -84,12 +90,13 @@ export async function drainHost(run: NodeUpdateOptions, host: string, plan: Host
     );
   if (plan.nodes.length === 0) return ExitCode.ok;
   const names = plan.nodes.map(({ name }) => name);
-  const { method, unit } = await unitOf(run, 'host drain', host, names);
-  try {
-    await changeAsUnit(run, { ...unit, signal: run.signal }, (one) => takeOutOfService([method], one));
-  } finally {
-    await cleanUpAfterCrash(run, await stackConfig(run.stack));
-  }
+  const { methodWith, unit } = await unitOf(run, 'host drain', host, names);
+  const confirm = (): Promise<boolean> => ask(`Drain and shut down ${named(names)}?`);
+  await changeAsUnit(run, { ...unit, confirm, signal: run.signal }, (procedure, confirmed) =>
+    takeOutOfService([methodWith(confirmed)], procedure).finally(async () =>
+      cleanUpAfterCrash(run, await stackConfig(run.stack)),
+    ),
+  );
   const message = `The host is drained. You can reboot it or shut it down now. Afterwards: ${proxOps(`host resume ${host}`)}`;
   run.log.emit({ type: 'notice', subject: host, message });
   return ExitCode.ok;
@@ -113,15 +120,17 @@ export async function resumeHost(run: NodeUpdateOptions, host: string, givesUp =
   if (isActive(run.stack, lease))
     throw new CommandError(`${lease.holder} is working on ${host}. Wait until it has finished.`, ExitCode.held);
   const names = lease.inProgress.map(({ node }) => node);
-  const { method, unit } = await unitOf(run, 'host resume', host, names);
-  if (givesUp) return giveUp(run, method);
+  const { methodWith, unit } = await unitOf(run, 'host resume', host, names);
+  if (givesUp) return giveUp(run, methodWith({ ...run, permissions: unit.permissions }));
   const state = await proxmox.hostState(host).catch(messageOf);
   if (state !== 'online')
     throw new Blocked(
       `The nodes of ${host} cannot start, because Proxmox does not show that host as online (${state}). ` +
         'When it is back, run the same command again. If it never returns, add --give-up.',
     );
-  await changeAsUnit(run, unit, (one) => returnToService([method], one));
+  await changeAsUnit(run, unit, (procedure, { permissions }) =>
+    returnToService([methodWith({ ...run, permissions })], procedure),
+  );
   await cleanUpAfterCrash(run, config);
   const ceph = await proxmox.ceph?.().catch(ignoreProxmoxError);
   if (ceph && hasNoout(ceph, host)) {
@@ -160,7 +169,10 @@ async function unitOf(
   command: string,
   host: string,
   names: string[],
-): Promise<{ method: HostDrain; unit: ShutdownUnit }> {
+): Promise<{
+  methodWith: (confirmed: NodeUpdateOptions) => HostDrain;
+  unit: ShutdownUnit & { permissions: Permissions };
+}> {
   const { stack } = run;
   const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
   const planned = planCluster(config).nodes.map(targetOf);
@@ -178,12 +190,13 @@ async function unitOf(
     node: { ...node, host: rows.find(({ vmid }) => vmid === node.vmId)?.node ?? node.host },
   });
   const known = (await Promise.all(names.map(inputsOf))).map(onItsHost);
-  const permitted = { ...run, permissions: permissionsUpTo(names, 'stop') };
-  const method = new HostDrain(
-    host,
-    known.map((inputs) => ({ inputs, options: stepOptions(permitted, inputs.node.name) })),
-  );
+  const methodWith = (confirmed: NodeUpdateOptions): HostDrain =>
+    new HostDrain(
+      host,
+      known.map((inputs) => ({ inputs, options: stepOptions(confirmed, inputs.node.name) })),
+    );
   const nodes = known.map(({ node: { name, role } }) => ({ name, role, talos: state.releaseOf(name)?.talos ?? '' }));
   const isLocked = async (): Promise<boolean> => isOtherRunActive(run, await tryReadLease(stack));
-  return { method, unit: { command, stack: stack.name, nodes, isLocked } };
+  const permissions = permissionsUpTo(names, 'stop');
+  return { methodWith, unit: { command, again: `${command} ${host}`, nodes, permissions, isLocked } };
 }

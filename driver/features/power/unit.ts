@@ -1,14 +1,15 @@
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import type { Ending, Run } from '@prox-ops/operations/procedure/changeNodes';
-import { exitCodeOf } from '../../rollout/common/outcome';
+import { type Confirmed, type Proposal, type ProposingRun, runProposal } from '../../rollout/commands/frame';
 import { CommandError } from '../../run/exit';
-import type { RunSession } from '../../run/session';
 
-export interface ShutdownUnit {
-  command: string;
-  stack: string;
+export interface ShutdownUnit extends Pick<Proposal, 'command' | 'again'> {
   /** With their Talos releases, for the event log. */
   nodes: (Pick<NodeTarget, 'name' | 'role'> & { talos: string })[];
+  /** Default: the command itself is the confirmation. */
+  confirm?: Proposal['confirm'];
+  /** Default: none, for a method that runs no lifecycle step. */
+  permissions?: Proposal['permissions'];
   /** Ctrl-C, if it may undo the change. */
   signal?: AbortSignal;
   isLocked?: () => Promise<boolean>;
@@ -18,27 +19,32 @@ export interface ShutdownUnit {
  * Runs a half of the procedure on a host or on the whole cluster, and logs it for each of the nodes.
  * @throws CommandError with the exit code of its ending, unless it succeeds.
  */
-export async function changeAsUnit(
-  { log, runId, holder }: Pick<RunSession, 'log' | 'runId' | 'holder'>,
-  { command, stack, nodes, signal, isLocked }: ShutdownUnit,
-  half: (run: Run) => Promise<Ending | undefined>,
+export async function changeAsUnit<Given extends Omit<ProposingRun, 'signal'>>(
+  run: Given,
+  { nodes, signal, isLocked, ...proposal }: ShutdownUnit,
+  half: (procedure: Run, confirmed: Confirmed<Given>) => Promise<Ending | undefined>,
 ): Promise<void> {
-  const planned = nodes.map(({ name, role, talos }) => ({ name, role, from: talos, to: talos }));
-  log.emit({ type: 'run.started', runId, command, stack, holder, nodes: planned });
-  for (const [index, { name: node, from, to }] of planned.entries())
-    log.emit({ type: 'node.started', node, index, of: planned.length, from, to });
-  const started = Date.now();
-  let why = '';
-  const ending =
-    (await half({
-      signal,
-      ...(isLocked && { isLocked }),
-      report: (message, name) => log.progress(`${name}: ${message}`),
-      ended: (_name, _ending, message = '') => void (why = message),
-    })) ?? 'changed';
-  const outcome = ending === 'changed' ? 'finished' : ending;
-  for (const { name: node } of nodes) log.emit({ type: 'node.finished', node, outcome, ms: Date.now() - started });
-  if (ending === 'changed') return;
-  const restored = ending === 'restored' ? '\nAll nodes are in service again.' : '';
-  throw new CommandError(`${why}${restored}`, exitCodeOf(ending, signal));
+  const { log } = run;
+  const changes = nodes.map(({ name, role, talos }) => ({ name, role, from: talos, to: talos }));
+  let why: string | undefined;
+  const stop = await runProposal(
+    { ...run, signal: signal ?? new AbortController().signal },
+    { confirm: () => Promise.resolve(true), permissions: {}, ...proposal, changes },
+    async (confirmed) => {
+      for (const [index, { name: node, from, to }] of changes.entries())
+        log.emit({ type: 'node.started', node, index, of: changes.length, from, to });
+      const started = Date.now();
+      const procedure: Run = {
+        signal,
+        ...(isLocked && { isLocked }),
+        report: (message, name) => log.progress(`${name}: ${message}`),
+        ended: (_name, _ending, message = '') => void (why = message),
+      };
+      const ending = (await half(procedure, confirmed)) ?? 'changed';
+      const outcome = ending === 'changed' ? 'finished' : ending;
+      for (const { name: node } of nodes) log.emit({ type: 'node.finished', node, outcome, ms: Date.now() - started });
+      if (ending === 'restored') why = `${why}\nAll nodes are in service again.`;
+    },
+  );
+  if (stop) throw new CommandError(stop.message ?? why ?? '', stop.exitCode);
 }

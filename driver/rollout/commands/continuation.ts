@@ -2,7 +2,8 @@ import { runContext, runEnvironment, type RunningCommand } from '@prox-ops/opera
 import { proxOps, runningCommand } from '@prox-ops/operations/runtime/findings/remedy';
 import type { StackConfig } from '../../../config/schema';
 import { clusterPorts } from '../../engine/access/ports';
-import type { PlannedNode } from '../../plan/rollPlan';
+import type { RunRecord } from '../../run/results';
+import { namesOf } from '../../show/planView';
 import type { RollOptions } from '../common/update';
 
 type Selection = Pick<RollOptions, 'stack' | 'nodes' | 'replace' | 'role' | 'maxNodes'>;
@@ -17,7 +18,7 @@ export class Continuation {
 
   constructor(
     private readonly selection: Selection,
-    private readonly planned: PlannedNode[],
+    private readonly planned: string[],
     private readonly config: Pick<StackConfig, 'nodes'>,
   ) {
     this.env = clusterPorts(selection.stack).deps.env;
@@ -25,16 +26,23 @@ export class Continuation {
     this.note(planned);
   }
 
-  /** @param left the changes that are not finished. @param begun those of them whose nodes may be half changed. */
-  note(left: PlannedNode[], begun: PlannedNode[] = []): void {
+  /** @param next the nodes whose change begins now. */
+  follow({ nodes }: RunRecord, next: { name: string }[] = []): void {
+    const left = nodes.filter(({ done }) => !done);
+    const begun = [...next, ...left.filter(({ outcome }) => outcome === 'unfinished')];
+    this.note(namesOf(left), namesOf(begun));
+  }
+
+  /** @param left the nodes that are not finished. @param begun those of them that may be half changed. */
+  note(left: string[], begun: string[] = []): void {
     const { nodes, replace = [], role, maxNodes } = this.selection;
     if (nodes === undefined && role === undefined && maxNodes === undefined) return;
     // With no node left, the last update is, and a removed node can no longer be named.
-    const finished = (nodes ?? namesOf(this.planned)).filter((name) => name in this.config.nodes);
-    const names = left.length > 0 ? namesOf(left) : finished;
+    const finished = (nodes ?? this.planned).filter((name) => name in this.config.nodes);
+    const names = left.length > 0 ? left : finished;
     if (names.length === 0) return this.end();
-    const forced = namesOf(left).filter((name) => replace.includes(name));
-    const waiting = forced.filter((name) => !namesOf(begun).includes(name));
+    const forced = left.filter((name) => replace.includes(name));
+    const waiting = forced.filter((name) => !begun.includes(name));
     const others = names.filter((name) => !waiting.includes(name));
     this.set({
       ...this.given,
@@ -56,10 +64,6 @@ export class Continuation {
   private set(command: RunningCommand): void {
     Object.assign(this.env, runEnvironment({ ...runContext(this.env), command }));
   }
-}
-
-function namesOf(nodes: PlannedNode[]): string[] {
-  return [...new Set(nodes.map(({ name }) => name))];
 }
 
 function flag(name: string, nodes: string[]): string[] {

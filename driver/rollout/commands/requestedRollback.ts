@@ -19,7 +19,7 @@ import { readState, type StackState } from '../../engine/state/state';
 import { templatesOf, withPreview } from '../common/prepare';
 import { type WayBack, wayBackTo } from '../methods/previousSlot';
 import { wantedSchematics } from '../../engine/state/schematics';
-import { planRoll, type PlannedNode } from '../../plan/rollPlan';
+import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
 import { readPlan } from '../../plan/readPlan';
 import { needNewVm } from '../../../config/planner/planner';
 import { reasonsOf } from '../../../config/planner/reasons';
@@ -31,22 +31,20 @@ import { compareMachines, readRolloutContext } from '../../plan/rolloutContext';
 import { planPorts } from '../../plan/ports';
 import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { refuse, requirePreflight } from '../guards/blockers';
-import { refuseOtherProgram } from '../guards/otherProgram';
 import { readLease } from '../common/lease';
 import { Replacement } from '../methods/replace';
-import { exitCodeOf, keptLines } from '../common/outcome';
-import { readProgress } from '../node/progress';
+import { keptLines } from '../common/outcome';
 import { forRollback, rollBack } from '../methods/rollback';
 import { stepOptions } from '../node/procedureRun';
 import { nodeInputs, type RunningNode, runningNode, runningUnlessDown } from '../node/runningNode';
-import { type NodeUpdateOptions, withPermissions } from '../common/update';
+import type { NodeUpdateOptions } from '../common/update';
 import { noWayBack, talosRollback } from '../methods/wayBack';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { recordInState } from '../methods/recordInState';
 import { permissionsUpTo } from '../../plan/permissions';
 import { doubtText } from '../../engine/vms/interruptedCreations';
-import { askAboutNodes, confirmedDeletionsIn } from '../../plan/deletions';
-import type { Consents } from '../../engine/pulumi/engine';
+import { askAboutNodes } from '../../plan/deletions';
+import { runProposal } from './frame';
 import { findingsOfPlan } from '../../plan/drift/inTheWay';
 
 /** Gives a node the release that it ran before. Call `reconcile` first. @throws Blocked; then nothing was changed. */
@@ -57,21 +55,22 @@ export async function rollBackOnRequest(
 ): Promise<ExitCode> {
   const options = { ...forRollback(run), programDigest: planPorts(run.stack).programDigest(run.stack) };
   const { stack } = options;
-  const config = await stackConfig(stack);
+  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
   const kept = config.nodes[name]?.release;
   // After a rollback that failed, the other slot is the one with the broken release.
-  if (kept !== undefined && (await readProgress(stack, name)).isHalfReplaced)
+  if (kept !== undefined && state.halfReplacedNodes().includes(name))
     throw new Blocked(
       `The rollback of ${name} to slot ${kept} is not finished. Next: ${proxOps(`roll --nodes ${name}`)}`,
     );
   const running = await runningUnlessDown(stack, name);
-  const release = previousRelease(config, await readState(stack), name, running?.inputs.release.talos);
+  const release = previousRelease(config, state, name, running?.inputs.release.talos);
   if (!release) throw new Blocked(`${name} cannot be rolled back, because no earlier release of it is known.`);
   const way = wayBackTo(config, name, release);
   if (typeof way === 'string') throw new Blocked(`${name} cannot be rolled back, because ${way}.`);
   const { talos: to, kubernetes } = release;
   const { slot } = way;
-  const { methodWith, from, replacement } = await methodFor(options, name, way);
+  const plan = await planRoll(stack, way.run, options.policyPacks);
+  const { methodWith, from, replacement } = await methodFor(options, name, way, plan);
   const needsTemplates = Boolean(replacement?.prepare.length);
   const replaces = replacement !== undefined;
   const rollback = {
@@ -85,7 +84,7 @@ export async function rollBackOnRequest(
       `${name} cannot be rolled back. ${reason} See ${packagePath('docs/control-planes.md')}#a-newer-etcd`,
     );
   const ofFactory = release.schematic !== undefined && !isOwnInstaller(release.schematic);
-  if (ofFactory && release.schematic !== wantedSchematics(await readState(stack))[config.nodes[name]?.variant ?? ''])
+  if (ofFactory && release.schematic !== wantedSchematics(state)[config.nodes[name]?.variant ?? ''])
     options.log.progress(
       'it ran that release with other extensions or kernel arguments than the stack file has, and a rollback does not ' +
         `revert that edit. If they are the cause, revert them in the stack file, and run ${proxOps('roll')}`,
@@ -93,26 +92,29 @@ export async function rollBackOnRequest(
     );
   const planned = replaces ? 'roll back' : 'upgrade';
   const target = `Talos ${to} and Kubernetes ${kubernetes} (slot ${slot})`;
-  const deletions = replaces ? await askAboutNodes(stack, await readState(stack), [name], 'data') : [];
+  const deletions = replaces ? await askAboutNodes(stack, state, [name], 'data') : [];
   const { node } = (await nodeInputs(stack, name)).inputs;
   const inPlaceChange = { ...absenceOf(node, 'upgrade', from), to, release };
   await preflight(run, way, { nodes: [inPlaceChange], prepare: [], ...replacement, deletions });
   const question = `Roll ${name} back to ${target} ${replaces ? 'on a new VM' : 'in place'}, and keep it on that release?`;
-  if (run.signal.aborted || !(await confirm(`${deletions.map(doubtText).join('')} ${question}`.trim())))
-    return ExitCode.interrupted;
-  refuseOtherProgram(options, name, `rollback ${name}`);
-  const why = 'The command rollback has asked for it.';
-  const { log, runId, holder } = run;
-  const nodes = [{ name, role: config.nodes[name]?.role ?? '', from, to, actions: [planned] }];
-  log.emit({ type: 'run.started', runId, command: 'rollback', stack: stack.name, holder, nodes });
-  const method = methodWith({ confirmedDeletions: confirmedDeletionsIn(deletions) });
-  const ending = await rollBack(options, method, { way: { ...way, needsTemplates }, from, to, why });
-  const after = await stackConfig(stack);
-  // A rollout that has lost the Kubernetes API could not resume Flux.
-  await cleanUpAfterCrash(options, after);
-  if (ending === 'changed' && slotOf(after, name) !== after.releases.active)
-    for (const line of keptLines([name])) log.notice('rollback', line);
-  return exitCodeOf(ending);
+  const proposal = {
+    command: 'rollback',
+    again: `rollback ${name}`,
+    changes: [{ name, role: config.nodes[name]?.role ?? '', from, to, action: planned }],
+    permissions: permissionsUpTo([name], replaces ? 'delete' : 'stop'),
+    deletions,
+    confirm: async () => !run.signal.aborted && confirm(`${deletions.map(doubtText).join('')} ${question}`.trim()),
+  };
+  const stop = await runProposal(withPreview(options, plan), proposal, async (confirmed) => {
+    const why = 'The command rollback has asked for it.';
+    const ending = await rollBack(options, methodWith(confirmed), { way: { ...way, needsTemplates }, from, to, why });
+    const after = await stackConfig(stack);
+    // A rollout that has lost the Kubernetes API could not resume Flux.
+    await cleanUpAfterCrash(options, after);
+    if (ending === 'changed' && slotOf(after, name) !== after.releases.active)
+      for (const line of keptLines([name])) run.log.notice('rollback', line);
+  });
+  return stop?.exitCode ?? ExitCode.ok;
 }
 
 /** Judges the cluster as it is, and the next VM as the stack file will have it. @throws Blocked. */
@@ -147,9 +149,9 @@ function previousRelease(
   );
 }
 
-/** How a node goes back. The method is made once the user has confirmed what it deletes. */
+/** How a node goes back. The method is made once the user has confirmed it. */
 interface ChosenMethod {
-  methodWith: (consents: Consents) => ChangeMethod;
+  methodWith: (confirmed: NodeUpdateOptions) => ChangeMethod;
   from: string;
   replacement?: Pick<PreflightPlan, 'nodes' | 'prepare'>;
 }
@@ -158,30 +160,27 @@ async function methodFor(
   given: NodeUpdateOptions,
   name: string,
   way: WayBack,
-  forced?: string[],
+  plan: RollPlan,
+  isForced = false,
 ): Promise<ChosenMethod> {
   const { stack, policyPacks } = given;
   const { talos: to } = way.release;
-  const plan = await planRoll(stack, way.run, policyPacks, forced);
-  // The confirmation prompt says which of the two methods it is.
-  const options = withPermissions(withPreview(given, plan), permissionsUpTo([name], 'stop'));
   const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
   refuse((await readPlan(stack, plan, { config, state }, { nodes: [] })).refused ?? []);
   const node = plan.nodes.find((one) => one.name === name);
-  if (node?.metal) return inPlace(options, node, way);
+  if (node?.metal) return inPlace(stack, node, way);
   if (node) {
     const back = { ...(await withOwnDrawbacks(stack, { config, state }, node)), action: 'roll back' as const };
-    await enforceChangePolicies(options, plan, [back]);
+    await enforceChangePolicies(given, plan, [back]);
     const [noDisk, needs] = [noDiskFor(way.config, name), needNewVm(node)];
     if (noDisk && needs.length > 0)
       throw new Blocked(`${noNewVm(name, noDisk)} Its rollback needs one: ${reasonsOf(needs)}.`);
     const prefersOwnVm = needs.length === 0 && !node.kubernetes && (await isNewVmWorse(stack, back, way.config));
     // A machine that is down cannot install anything.
-    if (noDisk || (prefersOwnVm && (await runningUnlessDown(stack, name)))) return inPlace(options, node, way);
+    if (noDisk || (prefersOwnVm && (await runningUnlessDown(stack, name)))) return inPlace(stack, node, way);
     const { prepare } = templatesOf(plan);
-    const permitted = withPermissions(options, permissionsUpTo([name], 'delete'));
     return {
-      methodWith: (consents) => new Replacement({ ...permitted, ...consents }, back),
+      methodWith: (confirmed) => new Replacement(confirmed, back),
       from: node.from ?? '',
       replacement: { nodes: [back], prepare },
     };
@@ -190,7 +189,7 @@ async function methodFor(
   const running = await runningUnlessDown(stack, name);
   const runs = running?.inputs.release;
   const install = (node: RunningNode): ChosenMethod => ({
-    methodWith: () => talosRollback(options, node, node.inputs.release),
+    methodWith: (confirmed) => talosRollback(confirmed, node, node.inputs.release),
     from: node.inputs.release.talos,
   });
   if (running && runs?.talos !== to) return install(running);
@@ -198,15 +197,15 @@ async function methodFor(
   const isHeld = (await readLease(stack))?.inProgress.some((one) => one.node === name);
   // A machine does not report which own installer it has.
   const mayDiffer = isOwnInstaller(runs?.schematic) || isOwnInstaller(running?.joined?.schematic);
-  if (running && isHeld && (mayDiffer || (await mayBootOther(options, running)))) return install(running);
-  if (forced || !isHeld) throw new Blocked(`${name} already runs ${to}, so there is nothing to roll back.`);
+  if (running && isHeld && (mayDiffer || (await mayBootOther(given, running)))) return install(running);
+  if (isForced || !isHeld) throw new Blocked(`${name} already runs ${to}, so there is nothing to roll back.`);
   // Its machine does not boot, or has a new Kubernetes.
   if (config.nodes[name]?.metal)
     throw new Blocked(
       `${name} cannot be rolled back by a replacement, because it has no VM. If it does not boot, choose the previous Talos in ` +
         `its boot menu, and run ${proxOps('abort')}`,
     );
-  return methodFor(options, name, way, [name]);
+  return methodFor(given, name, way, await planRoll(stack, way.run, policyPacks, [name]), true);
 }
 
 /** @param config as it will be after the rollback. */
@@ -247,7 +246,7 @@ function mayBootOther(options: NodeUpdateOptions, { inputs }: RunningNode): Prom
  * @throws Blocked if Kubernetes differs, too.
  */
 async function inPlace(
-  options: NodeUpdateOptions,
+  stack: NodeUpdateOptions['stack'],
   node: PlannedNode,
   { slot, config }: WayBack,
 ): Promise<ChosenMethod> {
@@ -257,13 +256,13 @@ async function inPlace(
       `${name} cannot be rolled back to Kubernetes ${kubernetes.to}, because it cannot get a new VM. To go ` +
         `back by a patch release, set nodes.${name}.release: ${slot} and run ${proxOps('roll')}`,
     );
-  const running = await runningNode(options.stack, name);
+  const running = await runningNode(stack, name);
   const { release } = running.inputs;
   const { nodes } = planCluster(config);
   const planned = nodes.find((one) => one.name === name) ?? running.planned;
   const joined = running.joined ?? release;
   const ofFactory = isOwnInstaller(joined.schematic)
-    ? wantedSchematics(await readState(options.stack))[planned.variant]
+    ? wantedSchematics(await readState(stack))[planned.variant]
     : joined.schematic;
   const schematic = planned.installer ?? ofFactory;
   if (schematic === undefined)
@@ -271,10 +270,13 @@ async function inPlace(
       `The state has no schematic for slot ${slot}. Set nodes.${name}.release: ${slot} and run ${proxOps('roll')}`,
     );
   const previous = { ...joined, talos: to, schematic };
-  const method: ChangeMethod = talosRollback(options, { ...running, joined: previous }, release);
   // The state gets the schematic that was installed, not a newer one of the stack file.
   const inRun = { slot, inPlace: { release: previous } };
   const recorded = { what: `Talos ${to}`, again: proxOps(`rollback ${name}`), inRun };
-  method.record = () => recordInState(options, planned, { ...node, action: 'roll back' }, recorded);
-  return { methodWith: () => method, from: release.talos };
+  const methodWith = (confirmed: NodeUpdateOptions): ChangeMethod => {
+    const method: ChangeMethod = talosRollback(confirmed, { ...running, joined: previous }, release);
+    method.record = () => recordInState(confirmed, planned, { ...node, action: 'roll back' }, recorded);
+    return method;
+  };
+  return { methodWith, from: release.talos };
 }

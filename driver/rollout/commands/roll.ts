@@ -11,7 +11,7 @@ import { clusterPorts } from '../../engine/access/ports';
 import { reconcile } from '../../engine/repairs/reconcile';
 import { refuseStaleState } from '../../engine/repairs/staleState';
 import { readState } from '../../engine/state/state';
-import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
+import { lastChangesOf, nodesLeftOut, planRoll, type RollPlan } from '../../plan/rollPlan';
 import { planPorts } from '../../plan/ports';
 import type { PreflightReport } from '../../plan/preflightReport';
 import { preflightRequest } from '../../plan/preflightRequest';
@@ -33,14 +33,15 @@ import { interruptedSettings, namesInProgress, revertInterrupted, unfinishedOfBa
 import { outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
 import { withPreview } from '../common/prepare';
 import { Continuation } from './continuation';
+import { confirmRun, type Proposal } from './frame';
 import { unlessIncomplete } from './incomplete';
 import { rollOut } from './rollOut';
 import { plannedComponents } from '../cluster/talosManifests';
-import { consentsTo, contextOf, EMPTY_REPORT, type RollOptions } from '../common/update';
+import { contextOf, EMPTY_REPORT, type RollOptions } from '../common/update';
 import { configureBlocked, configureFirst, urgentConfigurations } from '../cluster/urgentConfigurations';
 import { forSameNodes, proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { combinePermissions, needsOnlyConfirmed, permissionsOf, toRestore } from '../../plan/permissions';
-import { refuseOtherProgram } from '../guards/otherProgram';
+import { namesOf } from '../../show/planView';
 import { vmText } from '@prox-ops/operations/deletion/doomed';
 import { addOwnershipTags } from '../../engine/repairs/ownershipTags';
 import { needsMoreConsent } from '../../plan/deletions';
@@ -52,9 +53,12 @@ import { blockWithoutLease, warnOfCauses } from '../guards/causes';
 interface Request extends RollOptions {
   /** The time limit counts from there, also if the run plans again. */
   began: number;
-  /** It only finishes nodes for a wider run, which is the one to continue. */
-  isPart?: true;
+  /** Only for a plan that finishes some nodes on behalf of a wider one. It turns its result into what follows. */
+  afterPart?: (result: Result) => Next;
 }
+
+/** The result of the run, or the request for a new plan. A change of the cluster outdates the plan before it. */
+type Next = Result | Request;
 
 /** What a run knows for one plan. A stage that changes the cluster is the last one to use it. */
 interface Planning {
@@ -72,10 +76,10 @@ interface Planning {
   urgent: ResourceChange[];
 }
 
-/** A stage that ends this plan returns the result of the run. It may get that from another plan. */
-type Ending = Promise<Result | undefined>;
+/** Undefined: the next stage follows. */
+type Ending = Promise<Next | undefined>;
 
-/** The first stage that returns a result is the last one. If none does, `rollOut` follows. */
+/** What comes before the confirmation. */
 const STAGES = [
   revertFirst,
   finishBeforeAdoption,
@@ -84,7 +88,6 @@ const STAGES = [
   preflight,
   removeInterruptedVms,
   endIfLate,
-  confirm,
 ];
 
 /**
@@ -94,9 +97,19 @@ const STAGES = [
 export async function roll(options: RollOptions): Promise<ExitCode> {
   const started = Date.now();
   const began = clusterPorts(options.stack).clock.now();
-  const { outcome, exitCode, message } = await planAndRun({ ...options, began });
+  let next: Next = { ...options, began };
+  while (!isResult(next)) {
+    const { afterPart }: Request = next;
+    next = await planAndRun(next);
+    if (afterPart && isResult(next)) next = afterPart(next);
+  }
+  const { outcome, exitCode, message } = next;
   options.log.emit({ type: 'run.finished', outcome, ms: Date.now() - started, exitCode, message });
   return exitCode;
+}
+
+function isResult(next: Next): next is Result {
+  return 'exitCode' in next;
 }
 
 /** Cleans up after a killed run, then reads the plan, the state and the cluster. */
@@ -131,45 +144,45 @@ async function readPlanning(options: Request): Promise<Planning> {
   return { options: withPreview(run, previewed), context, inProgress, interruptedVms, digest, previewed, ...later };
 }
 
-async function planAndRun(request: Request): Promise<Result> {
+async function planAndRun(request: Request): Promise<Next> {
   const planning = await readPlanning(request);
   for (const stage of STAGES) {
-    const result = await stage(planning);
-    if (result) return result;
+    const next = await stage(planning);
+    if (next) return next;
   }
   const { options, plan, context } = planning;
-  const continuation = new Continuation(
-    options.isPart ? { stack: options.stack } : options,
-    plan.nodes,
-    context.config,
-  );
-  return runPlan(planning, continuation).finally(() => continuation.end());
+  await enforceChangePolicies(options, { ...plan, nodes: plan.pending }, plan.nodes);
+  const confirmed = await confirmRun(options, proposalOf(planning));
+  if (!confirmed) return stoppedBy(notConfirmed(), options.log);
+  // After a part, the wider run is the one to continue.
+  const selection = options.afterPart ? { stack: options.stack } : options;
+  const continuation = new Continuation(selection, namesOf(plan.nodes), context.config);
+  return runPlan({ ...planning, options: confirmed }, continuation).finally(() => continuation.end());
+}
+
+function proposalOf({ options, plan, report, inProgress }: Planning): Proposal {
+  return {
+    command: 'roll',
+    changes: plan.nodes.map((node) => ({ ...node, expectedMs: report.expected[node.name]?.ms })),
+    // Every run first returns what earlier runs have left out of service.
+    permissions: combinePermissions(permissionsOf(plan), toRestore(inProgress)),
+    deletions: plan.deletions,
+    usersLosses: usersLosses(lastChangesOf(plan)),
+    inProgress,
+    parallel: options.parallel,
+    confirm: () => options.confirm(plan, report),
+  };
 }
 
 async function runPlan(planning: Planning, continuation: Continuation): Promise<Result> {
-  const { context, digest, plan, urgent, inProgress } = planning;
-  const { nodes } = plan;
+  const { options, context, digest, plan, urgent } = planning;
   const { config, snapshot } = context;
-  refuseOtherProgram(planning.options, 'its first change', 'roll');
-  const options = {
-    ...planning.options,
-    ...consentsTo(planning.options.log, plan.deletions, usersLosses(plan.remaining)),
-  };
-  logStart(planning);
   await configureFirst(options, urgent);
   // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.
   const flux = 'unbuilt' in snapshot && { suspendFlux: [] };
   const clones = { linkable: linkableNodes(config, snapshot), copyable: copyableNodes(config, snapshot) };
-  // Every run first returns what earlier runs have left out of service.
-  const permissions = combinePermissions(permissionsOf(plan), toRestore(inProgress));
-  const run = { ...options, ...flux, ...clones, planDigest: digest, permissions };
-  return rollOut(run, config, {
-    plan,
-    nodes,
-    continuation,
-    deadline: deadlineOf(planning),
-    downNodes: downForLastUpdate(planning),
-  });
+  const run = { ...options, ...flux, ...clones, planDigest: digest };
+  return rollOut(run, config, { plan, nodes: plan.nodes, continuation, deadline: deadlineOf(planning) });
 }
 
 /** The preflight lets a node get its new VM although another one is down, and cannot take its part of the last update. */
@@ -197,19 +210,20 @@ async function revertFirst({ options, context }: Planning): Ending {
   } finally {
     await cleanUpAfterCrash(options, config);
   }
-  return planAndRun(options);
+  return options;
 }
 
 /** Without an unfinished node, `readPlan` refuses. */
-async function finishBeforeAdoption({ options, context: { config, state }, inProgress }: Planning): Ending {
+function finishBeforeAdoption({ options, context: { config, state }, inProgress }: Planning): Next | undefined {
   const request = requestToAdopt(config);
-  if (request === undefined || options.isPart) return undefined;
+  if (request === undefined || options.afterPart) return undefined;
   const unjoined = awaitingAdoption(config).filter((name) => state.isUnfinished(name));
   const unfinished = [...new Set([...inProgress, ...unjoined])];
   if (unfinished.length === 0) return undefined;
   const nodes = unfinished.filter((name) => state.ofNode(name).length > 0 && (options.nodes?.includes(name) ?? true));
-  const finished = await planAndRun({ ...options, nodes, isPart: true });
-  return finished.exitCode === ExitCode.ok ? stopped(ExitCode.blocked, request) : finished;
+  const afterPart = (part: Result): Result =>
+    part.exitCode === ExitCode.ok ? stopped(ExitCode.blocked, request) : part;
+  return { ...options, nodes, afterPart };
 }
 
 /** A node that turns out to have joined is planned again, like any other. */
@@ -220,9 +234,10 @@ async function chooseMethods(planning: Planning): Ending {
     unfinished: unfinishedOfBatch(context),
   });
   planning.plan.held = heldNodes(context.config);
-  return (await finishLateJoins(options, context.state, planning.plan.deletions ?? []))
-    ? planAndRun(options)
-    : undefined;
+  planning.plan.downNodes = downForLastUpdate(planning);
+  const { nodes, deletions = [] } = planning.plan;
+  options.log.emit({ type: 'run.planned', nodes: [...new Set([...namesOf(nodes), ...nodesLeftOut(planning.plan)])] });
+  return (await finishLateJoins(options, context.state, deletions)) ? options : undefined;
 }
 
 /** VMs whose creation was interrupted are part of what the user confirms. A new plan follows their removal. */
@@ -235,10 +250,10 @@ async function removeInterruptedVms({ options, plan, report, interruptedVms }: P
   const isConfirmed = (next: RollPlan): boolean =>
     needsOnlyConfirmed(permissionsOf(next), permissionsOf(plan)) &&
     !needsMoreConsent(next, plan) &&
-    lossesBeyond(usersLosses(next.remaining), usersLosses(plan.remaining)).length === 0;
+    lossesBeyond(usersLosses(lastChangesOf(next)), usersLosses(lastChangesOf(plan))).length === 0;
   const confirmIfMore: Request['confirm'] = async (next, nextReport) =>
     isConfirmed(next) || options.confirm(next, nextReport);
-  return planAndRun({ ...options, confirm: confirmIfMore });
+  return { ...options, confirm: confirmIfMore };
 }
 
 async function endIfDone({ options, context, plan, interruptedVms }: Planning): Ending {
@@ -293,12 +308,12 @@ async function finishOnly({ options, context, plan }: Planning, blocked: string,
   const lease = leaseIn(context);
   // An update may have run since the plan.
   const inProgress = namesInProgress(lease, (await readState(options.stack)).halfReplacedNodes());
-  const planned = [...new Set(plan.nodes.map(({ name }) => name))];
+  const planned = namesOf(plan.nodes);
   // A node that does not differ from the stack file is in no plan. Every run returns it to service, unless its host is drained.
   const onlyReturns = (name: string): boolean =>
     lease?.host === undefined && name in context.config.nodes && !plan.pending.some((node) => node.name === name);
   const unfinished = inProgress.filter((name) => planned.includes(name) || onlyReturns(name));
-  if (unfinished.length === 0 || planned.every((name) => unfinished.includes(name))) {
+  if (options.afterPart || unfinished.length === 0 || planned.every((name) => unfinished.includes(name))) {
     // This run would not change them, so it cannot finish them.
     const others = inProgress.filter((name) => !planned.includes(name)).join(', ');
     if (kubernetesIn(context)) await cleanUpAfterCrash(options, context.config);
@@ -307,26 +322,23 @@ async function finishOnly({ options, context, plan }: Planning, blocked: string,
     const advice = `An earlier run left ${others} out of service, which may be the reason. Next: ${proxOps('abort')} && ${forSameNodes('roll')}`;
     return stopped(ExitCode.blocked, `${blocked}\n${advice}`);
   }
-  const names = unfinished.join(', ');
-  options.log.progress(`other nodes are blocked: this run only finishes ${names}`);
-  const isFirst = ({ name }: PlannedNode): boolean => unfinished.includes(name);
-  const continuation = new Continuation(options, plan.nodes, context.config);
-  continuation.note(plan.nodes, plan.nodes.filter(isFirst));
-  const finished = await planAndRun({ ...options, nodes: unfinished, isPart: true });
-  continuation.note(plan.nodes.filter((node) => !isFirst(node)));
-  const message = `This run has only finished ${names}, because other nodes were blocked. Next: ${continuation.command()}`;
-  continuation.end();
-  const withProblems = (text = ''): Result =>
-    stopped(
-      ExitCode.blocked,
-      text.includes(problems)
-        ? text
-        : `${text}\nThe plan for all nodes had this result, possibly because of ${names}:\n${problems}`,
-    );
-  if (!['done', 'incomplete'].includes(finished.outcome))
-    return finished.exitCode === ExitCode.blocked ? withProblems(finished.message) : finished;
-  // No one reads that advice in time. A new plan shows whether the others are still blocked.
-  return (options.plansAgain ?? options.unattended) === true ? planAndRun(options) : withProblems(message);
+  options.log.progress(`other nodes are blocked: this run only finishes ${unfinished.join(', ')}`);
+  const continuation = new Continuation(options, planned, context.config);
+  continuation.note(planned, unfinished);
+  const afterPart = (part: Result): Next => {
+    continuation.note(planned.filter((name) => !unfinished.includes(name)));
+    const names = unfinished.join(', ');
+    const message = `This run has only finished ${names}, because other nodes were blocked. Next: ${continuation.command()}`;
+    continuation.end();
+    const isFinished = ['done', 'incomplete'].includes(part.outcome);
+    // No one reads that advice in time. A new plan shows whether the others are still blocked.
+    if (isFinished && (options.plansAgain ?? options.unattended) === true) return options;
+    if (!isFinished && part.exitCode !== ExitCode.blocked) return part;
+    const text = isFinished ? message : (part.message ?? '');
+    const others = `\nThe plan for all nodes had this result, possibly because of ${names}:\n${problems}`;
+    return stopped(ExitCode.blocked, text.includes(problems) ? text : `${text}${others}`);
+  };
+  return { ...options, nodes: unfinished, afterPart };
 }
 
 async function endIfLate(planning: Planning): Ending {
@@ -343,11 +355,6 @@ async function endIfLate(planning: Planning): Ending {
 function deadlineOf({ options: { stack, timeLimit, began, unattended }, context, report }: Planning): Deadline {
   const windows = unattended ? context.config.rollout.windows : [];
   return new Deadline({ windows, timeLimit, began }, report, clusterPorts(stack).clock);
-}
-
-async function confirm({ options, plan, report }: Planning): Ending {
-  await enforceChangePolicies(options, { ...plan, nodes: plan.pending }, plan.nodes);
-  return (await options.confirm(plan, report)) ? undefined : stoppedBy(notConfirmed(), options.log);
 }
 
 /** Without this check, a misspelt node name would end as "nothing to do". */
@@ -371,20 +378,4 @@ export async function refuseWrongNodes(
     `${metal} cannot be replaced, because it has no VM. To install it again, remove it from the stack file ` +
       `and run ${proxOps('roll')}\nThen reset the machine and add it again.`,
   );
-}
-
-function logStart({ options, plan: { nodes }, report: { expected }, inProgress }: Planning): void {
-  const { log, runId, holder, stack, parallel } = options;
-  const planned = nodes.map(({ name, role, from, to, kubernetes, watch }) => {
-    const ms = expected[name]?.ms;
-    const versions = kubernetes && { kubernetes };
-    const actions = nodes.filter((node) => node.name === name).map(({ action }) => action);
-    return { name, role, from, to, actions, watch, ...versions, ...(ms !== undefined && { expectedMs: ms }) };
-  });
-  // A node may have several changes. The last one has its final release.
-  const unique = [...new Map(planned.map((node) => [node.name, node])).values()];
-  const atOnce = parallel !== undefined && parallel > 1 && { parallel };
-  const changes = planned.map((entry, index) => ({ ...entry, actions: [nodes[index]!.action] }));
-  const lists = { nodes: unique, ...(changes.length > unique.length && { changes }), inProgress };
-  log.emit({ type: 'run.started', runId, command: 'roll', stack: stack.name, holder, ...lists, ...atOnce });
 }

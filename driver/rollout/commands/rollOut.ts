@@ -1,6 +1,5 @@
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { readUnreadyText } from '@prox-ops/operations/workloads/unready';
-import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { parseKustomizations } from '../../../config/values/kustomizations';
@@ -8,54 +7,38 @@ import type { StackConfig } from '../../../config/schema';
 import { connectKubernetes } from '../../engine/access/access';
 import { isUsersChange } from '../../engine/pulumi/changes';
 import { UpdateError } from '../../engine/pulumi/engine';
-import { readState } from '../../engine/state/state';
-import { planNextBatch } from '../../plan/batches';
-import { causesOfUpgrade } from '../../plan/drift/compareNow';
-import { causeLines } from '../../show/findings';
-import { nodesLeftOut, type PlannedNode } from '../../plan/rollPlan';
-import { changesSettings, isDrained } from '../../../config/planner/change';
+import { nodesLeftOut } from '../../plan/rollPlan';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { whyNotDone } from '../guards/inEffect';
-import { changeBatch } from '../methods/changeBatch';
-import type { Deadline } from '../common/deadline';
 import { pullKubernetesImages } from '../methods/kubernetesImages';
-import { isLeaseHeldByAnotherRun, tryReadLease } from '../common/lease';
-import { namesInProgress, resumeNodesInProgress } from '../methods/nodesInProgress';
+import { isLeaseHeldByAnotherRun } from '../common/lease';
+import { resumeNodesInProgress } from '../methods/nodesInProgress';
 import { updateRecorded } from '../methods/recordAtOnce';
-import { afterRollback } from '../methods/rollback';
-import { afterSettings, exitCodeOf, outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
-import type { FullPlan } from '../../plan/readPlan';
+import { outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
 import { prepareFor } from '../common/prepare';
 import { RolloutStatus } from '../cluster/rolloutStatus';
 import { hasOutdatedComponents, updateComponents } from '../cluster/talosManifests';
 import { applyUpdate, type RollOptions } from '../common/update';
 import { refuseOtherProgram } from '../guards/otherProgram';
 import { prepareSkip, type SkipUpdate } from '../common/lastUpdate';
-import type { Continuation } from './continuation';
 import { unlessIncomplete } from './incomplete';
+import { type NodeRollout, paused, rollNodes } from './rollNodes';
+import { recordOf } from '../../run/record';
 
-interface Confirmed {
-  plan: FullPlan;
-  /** The changes of this run, in their order. */
-  nodes: PlannedNode[];
-  deadline: Deadline;
-  continuation: Continuation;
-  /** Nodes that this run does not repair, and that could not take their part of the last update. That update is left out. */
-  downNodes?: string[];
-}
-
-interface Rollout extends Confirmed {
-  options: RollOptions;
+interface Rollout extends NodeRollout {
   kubernetes: Kubernetes;
-  status: RolloutStatus;
   skipUpdate: SkipUpdate;
 }
 
 /** The stages that follow the confirmation. The first one that returns a result ends the run. */
-const STAGES = [prepare, resumeNodes, changeBatches, finishRecorded, applyRemainingChanges, checkEffect, nameUnready];
+const STAGES = [prepare, resumeNodes, rollNodes, finishRecorded, applyRemainingChanges, checkEffect, nameUnready];
 
 /** Suspends Flux, runs the stages, and resumes Flux however they end. */
-export async function rollOut(options: RollOptions, config: StackConfig, confirmed: Confirmed): Promise<Result> {
+export async function rollOut(
+  options: RollOptions,
+  config: StackConfig,
+  confirmed: Pick<Rollout, 'plan' | 'nodes' | 'deadline' | 'continuation'>,
+): Promise<Result> {
   const skipUpdate = await prepareSkip(options, confirmed.plan.changes);
   const kubernetes = await connectKubernetes(options.stack, config);
   const status = new RolloutStatus(kubernetes, options);
@@ -72,7 +55,7 @@ export async function rollOut(options: RollOptions, config: StackConfig, confirm
   try {
     for (const stage of STAGES) result ??= await stage(rollout);
     confirmed.continuation.end();
-    return (result ??= unlessIncomplete(done(confirmed), options, config, confirmed.nodes));
+    return (result ??= unlessIncomplete(done(rollout), options, config, confirmed.nodes));
   } catch (error) {
     if (!(error instanceof Blocked)) throw error;
     return (result = stoppedBy(error, options.log));
@@ -84,8 +67,8 @@ export async function rollOut(options: RollOptions, config: StackConfig, confirm
   }
 }
 
-function done({ plan: { pending }, nodes, downNodes = [] }: Confirmed): Result {
-  const left = [...new Set([...nodesLeftOut({ nodes, pending }), ...downNodes])];
+function done({ options, plan: { downNodes = [] } }: Rollout): Result {
+  const left = [...new Set([...recordOf(options.log.events).remaining, ...downNodes])];
   const [differ, them] = left.length === 1 ? ['differs', 'it'] : ['differ', 'them'];
   const next =
     downNodes.length > 0
@@ -120,64 +103,6 @@ async function resumeNodes(rollout: Rollout): Promise<Result | undefined> {
   }
 }
 
-async function changeBatches(rollout: Rollout): Promise<Result | undefined> {
-  const { options, plan, nodes, status, deadline, continuation } = rollout;
-  continuation.note(nodes);
-  const allowed = new Set<PlannedNode>();
-  for (let left = nodes; left.length > 0;) {
-    const { nodes: next, alone } = await planNextBatch(options, left);
-    const pause = await options.whyPaused?.();
-    const batch = await inTime(options, next, pause === undefined ? deadline.fitting(next) : []);
-    if (batch.length === 0 && pause !== undefined)
-      return paused(next.map(({ name }) => name).join(', '), pause, rollout);
-    if (batch.length === 0) return outOfTime(deadline.outOfTime(left, left !== nodes || plan.prepare.length > 0));
-    const [first] = batch as [PlannedNode];
-    if (options.signal.aborted)
-      return stopped(
-        ExitCode.interrupted,
-        `The run stopped before ${first.name}. To continue: ${continuation.command()}`,
-      );
-    if (first.name === options.ownNode && isDrained(first)) return handOver(first.name, status);
-    const index = nodes.length - left.length;
-    const unasked = batch.find((node) => !allowed.has(node));
-    if (unasked && options.whyNotNode && !(await isOutOfService(options, plan, batch))) {
-      const why = await options.whyNotNode(unasked, { index: index + batch.indexOf(unasked), of: nodes.length });
-      if (why !== undefined)
-        return stopped(
-          ExitCode.interrupted,
-          `The run stopped before ${unasked.name}, because ${why}. To continue: ${continuation.command()}`,
-        );
-      allowed.add(unasked);
-      // The answer may have taken long, so the batch, the pause and the time that is left are read again.
-      continue;
-    }
-    allowed.clear();
-    refuseOtherProgram(options, first.name, 'roll');
-    if (alone !== undefined) options.log.progress(`replaced alone: ${alone}`, first.name);
-    const names = batch.map(({ name }) => name).join(', ');
-    await status.rolling(`${names}, ${index + 1} of ${nodes.length}`);
-    await status.flux.suspendAgain();
-    continuation.note(left, batch);
-    const ending = await deadline.measure(batch, () =>
-      changeBatch(options, batch, [index, nodes.length], options.parallel),
-    );
-    if (ending === 'changed') left = left.filter((node) => !batch.includes(node));
-    if (ending !== 'unfinished') continuation.note(left);
-    const exitCode = exitCodeOf(ending, options.signal);
-    if (exitCode !== ExitCode.ok && batch.some(changesSettings))
-      return stopped(exitCode, afterSettings(exitCode, names, index, 'roll'));
-    if (exitCode === ExitCode.interrupted)
-      return stopped(exitCode, `The run stopped without changing ${names}. To continue: ${continuation.command()}`);
-    if (exitCode === ExitCode.outOfService)
-      return stopped(exitCode, `The change of ${names} is not finished. ${await nextAfterFailure(rollout, batch)}`);
-    if (ending === 'rolled back') return stopped(exitCode, await afterRollback(options, batch));
-    if (exitCode !== ExitCode.ok) return stopped(exitCode);
-    const isBack = (name: string): boolean => nodes.some((node) => node.name === name && !left.includes(node));
-    options.goneNodes = plan.goneNodes?.filter((name) => !isBack(name));
-  }
-  return undefined;
-}
-
 /** An update of the whole stack does that, too. */
 async function finishRecorded(rollout: Rollout): Promise<undefined> {
   const { options } = rollout;
@@ -187,12 +112,12 @@ async function finishRecorded(rollout: Rollout): Promise<undefined> {
   await updateRecorded(options);
 }
 
-function hasAllNodes({ plan, nodes, downNodes = [] }: Confirmed): boolean {
-  return downNodes.length === 0 && new Set(nodes.map(({ name }) => name)).size >= plan.pending.length;
+function hasAllNodes({ plan }: Rollout): boolean {
+  return nodesLeftOut(plan).length === 0;
 }
 
 /** The state may have forgotten dependencies because of a removed node, or those of the user's resources on a changed one. */
-function needsWholeUpdate({ plan, nodes }: Confirmed): boolean {
+function needsWholeUpdate({ plan, nodes }: Rollout): boolean {
   const hasUsers = nodes.length > 0 && plan.changes?.some((one) => isUsersChange(one) && !one.isStateOnly) === true;
   return plan.remaining.length > 0 || hasUsers || nodes.some(({ action }) => action === 'remove');
 }
@@ -224,49 +149,4 @@ async function checkEffect({ options, plan, nodes }: Rollout): Promise<Result | 
 async function nameUnready({ options: { log }, nodes, kubernetes }: Rollout): Promise<undefined> {
   const text = nodes.length > 0 ? await readUnreadyText(kubernetes).catch(() => undefined) : undefined;
   if (text !== undefined) log.notice('workloads', `${text}.`);
-}
-
-function paused(before: string, why: string, { options, continuation }: Rollout): Result {
-  const next = options.unattended === true ? '' : `\nTo continue afterwards: ${continuation.command()}`;
-  return {
-    outcome: 'paused',
-    exitCode: ExitCode.ok,
-    message: `The run stopped before ${before}, because ${why}${next}`,
-  };
-}
-
-/** Whether the change of this batch brings a node back: an earlier run has left it unfinished, or its VM is gone. */
-async function isOutOfService(options: RollOptions, plan: FullPlan, batch: PlannedNode[]): Promise<boolean> {
-  return batch.some(({ name }) => plan.goneNodes?.includes(name)) || (await unfinishedIn(options, batch)).length > 0;
-}
-
-/** The nodes of a batch that the run has time for. One that an earlier run has left out of service cannot wait. */
-async function inTime(options: RollOptions, batch: PlannedNode[], fitting: PlannedNode[]): Promise<PlannedNode[]> {
-  return fitting.length > 0 ? fitting : unfinishedIn(options, batch);
-}
-
-async function unfinishedIn({ stack }: RollOptions, batch: PlannedNode[]): Promise<PlannedNode[]> {
-  const inProgress = namesInProgress(await tryReadLease(stack), (await readState(stack)).halfReplacedNodes());
-  return batch.filter(({ name }) => inProgress.includes(name));
-}
-
-/** The next node is the one that this driver runs on. A driver on another node has to continue. */
-async function handOver(name: string, status: RolloutStatus): Promise<Result> {
-  if (await status.keepDriversOff(name))
-    return stopped(
-      ExitCode.handedOver,
-      `The run stopped before ${name}, because it runs on that node itself. To continue, run on another node: ${proxOps('roll')}`,
-    );
-  return stopped(
-    ExitCode.blocked,
-    `${name} cannot be changed, because this run is on that node, like the one before it. Give its pod ` +
-      `the affinity in ${packagePath('docs/automation.md#a-run-and-its-own-node')}, or run elsewhere: ${proxOps('roll')}`,
-  );
-}
-
-/** The diagnosis may fail for the same reason as the run. */
-async function nextAfterFailure({ options: { stack }, continuation }: Rollout, batch: PlannedNode[]): Promise<string> {
-  const isUpgrade = batch.some(({ action }) => action === 'upgrade');
-  const causes = isUpgrade ? await causesOfUpgrade(stack).catch(() => []) : [];
-  return causes.length > 0 ? causeLines(causes).join('\n') : `Fix the cause, then run ${continuation.command()}`;
 }

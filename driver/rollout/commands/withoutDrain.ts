@@ -6,16 +6,16 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { StackConfig } from '../../../config/schema';
 import { compareMachines, readRolloutContext } from '../../plan/rolloutContext';
 import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
-import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { Blocked, CommandError, notConfirmed } from '../../run/exit';
 import { groupedBy } from '../../run/format';
 import { refuse, requirePreflight } from '../guards/blockers';
 import { changeBatch } from '../methods/changeBatch';
 import { leaseIn } from '../common/lease';
 import { readPlan } from '../../plan/readPlan';
-import { verbOf } from '../../show/planView';
+import { namesOf, verbOf } from '../../show/planView';
 import { changesSettings, settingsAction } from '../../../config/planner/change';
 import { interruptedSettings, revertInterrupted } from '../methods/nodesInProgress';
-import { afterSettings, exitCodeOf } from '../common/outcome';
+import { afterSettings } from '../common/outcome';
 import { stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
 import { firstOfEachKind } from '../../../config/planner/order';
@@ -23,7 +23,9 @@ import { prepareFor, templatesOf, withPreview } from '../common/prepare';
 import { contextOf, type NodeUpdateOptions } from '../common/update';
 import type { Permissions } from '../../engine/pulumi/engine';
 import { permissionsOf } from '../../plan/permissions';
-import { refuseOtherProgram } from '../guards/otherProgram';
+import { usersLosses } from '../../engine/state/usersResources';
+import { confirmRun, type Confirmed } from './frame';
+import { changeInOrder } from './loop';
 import type { InterruptedCreation } from '../../engine/vms/interruptedCreations';
 import { finishLateJoins } from '../common/lateJoins';
 
@@ -65,6 +67,7 @@ export async function planUp(
   if (await finishLateJoins(options, state, plan.deletions ?? [])) return planUp(options, config, interruptedVms);
   refuse(plan.refused ?? []);
   const nodes = plan.nodes.flatMap(withoutReboot);
+  options.log.emit({ type: 'run.planned', nodes: namesOf(nodes) });
   refuseRollout(nodes, current);
   const { differences = [] } = await requirePreflight(
     options,
@@ -76,7 +79,7 @@ export async function planUp(
 }
 
 /** A node whose disk grows has a reboot in its plan, which `up` leaves to the user. */
-export function permissionsOfUp(plan: RollPlan): Permissions {
+function permissionsOfUp(plan: RollPlan): Permissions {
   const nodes = plan.nodes.map((node): PlannedNode => (changesSettings(node) ? { ...node, action: 'apply' } : node));
   return permissionsOf({ ...plan, nodes });
 }
@@ -98,7 +101,7 @@ function withoutReboot(node: PlannedNode): PlannedNode[] {
 function refuseRollout(nodes: PlannedNode[], previewed: RollPlan): void {
   const ofRollout = nodes.filter(({ action, forced }) => action !== 'apply' && (action !== 'add' || forced));
   const groups = [...groupedBy(ofRollout, (node) => (node.action === 'finish' ? 'replace' : verbOf(node)))];
-  const what = groups.map(([verb, same]) => `${verb} ${named([...new Set(same.map(({ name }) => name))])}`);
+  const what = groups.map(([verb, same]) => `${verb} ${named(namesOf(same))}`);
   if (what.length > 0)
     throw new NeedsRollout(`This update would ${what.join(', and ')}. Next: ${proxOps('roll')}`, previewed);
 }
@@ -106,39 +109,53 @@ function refuseRollout(nodes: PlannedNode[], previewed: RollPlan): void {
 /** The new settings may cure a broken node. One that does not answer must not keep them from the others. */
 const ORDER = ['broken', 'working', 'silent'] as const;
 
+/** @returns the permitted run, and its changes of settings in their order. @throws CommandError if the user declines. */
+export async function confirmUp<Run extends NodeUpdateOptions>(
+  run: Run,
+  config: StackConfig,
+  { plan, changes }: Awaited<ReturnType<typeof planUp>>,
+  confirm: () => Promise<boolean>,
+): Promise<{ confirmed: Confirmed<Run>; settings: PlannedNode[] }> {
+  const conditions = await fewAtOnce(changes, ({ name }) => conditionOfNode(run, name));
+  const ordered = ORDER.flatMap((wanted) => changes.filter((_, index) => conditions[index] === wanted));
+  const settings = firstOfEachKind(ordered, config);
+  const confirmed = await confirmRun(run, {
+    command: 'up',
+    changes: [...settings, ...addedIn(plan)],
+    permissions: permissionsOfUp(plan),
+    deletions: plan.deletions,
+    usersLosses: usersLosses(plan.changes),
+    confirm,
+  });
+  if (!confirmed) throw notConfirmed();
+  return { confirmed, settings };
+}
+
+/** The update of the whole stack builds them, all at the same time. */
+function addedIn({ nodes }: RollPlan): PlannedNode[] {
+  return nodes.filter(({ action }) => action === 'add');
+}
+
 /**
  * Gives running nodes their new settings, one after the other, without a drain.
  * @returns the nodes that were recorded without the engine. @throws CommandError at the first node that does not get them.
  */
 export async function applyWithoutDrain(
-  given: NodeUpdateOptions,
-  config: StackConfig,
-  { plan, changes: nodes }: Awaited<ReturnType<typeof planUp>>,
+  confirmed: NodeUpdateOptions,
+  plan: RollPlan,
+  settings: PlannedNode[],
 ): Promise<NodeUpdateOptions['awaitingUpdate']> {
+  if (settings.length === 0) return undefined;
   // The update of the whole stack follows.
-  const options: NodeUpdateOptions = { ...withPreview(given, plan), awaitingUpdate: new Map() };
-  const { log, runId, holder, stack } = options;
-  if (nodes.length === 0) return undefined;
-  const conditions = await fewAtOnce(nodes, ({ name }) => conditionOfNode(options, name));
-  const ordered = ORDER.flatMap((wanted) => nodes.filter((_, index) => conditions[index] === wanted));
-  const watched = firstOfEachKind(ordered, config);
-  const planned = watched.map(({ name, role, from, to, action, watch }) => ({
-    name,
-    role,
-    from,
-    to,
-    actions: [action],
-    watch,
-  }));
-  log.emit({ type: 'run.started', runId, command: 'up', stack: stack.name, holder, nodes: planned });
-  await prepareFor(options, { ...templatesOf(plan), nodes }, 'up');
-  for (const [index, node] of watched.entries()) {
-    if (options.signal.aborted)
-      throw new CommandError(`Stopped before ${node.name}. To continue: ${proxOps('up')}`, ExitCode.interrupted);
-    refuseOtherProgram(options, node.name, 'up');
-    const exitCode = exitCodeOf(await changeBatch(options, [node], [index, nodes.length]), options.signal);
-    if (exitCode !== ExitCode.ok) throw new CommandError(afterSettings(exitCode, node.name, index, 'up'), exitCode);
-  }
+  const options: NodeUpdateOptions = { ...withPreview(confirmed, plan), awaitingUpdate: new Map() };
+  await prepareFor(options, { ...templatesOf(plan), nodes: settings }, 'up');
+  const stop = await changeInOrder(options, {
+    again: 'up',
+    changes: settings,
+    change: (batch, index) => changeBatch(options, batch, [index, settings.length + addedIn(plan).length]),
+    advice: (batch, exitCode, index) => afterSettings(exitCode, named(namesOf(batch)), index, 'up'),
+  });
+  if (stop) throw new CommandError(stop.message ?? '', stop.exitCode);
   return options.awaitingUpdate;
 }
 

@@ -28,17 +28,18 @@ export function outOfTime({ isFinal, message }: OutOfTime): Result {
   return isFinal ? stopped(ExitCode.blocked, message) : { outcome: 'paused', exitCode: ExitCode.ok, message };
 }
 
-const EXIT_CODES: Record<Ending, ExitCode> = {
+const EXIT_CODES: Record<Ending | 'under way', ExitCode> = {
   changed: ExitCode.ok,
   refused: ExitCode.blocked,
   locked: ExitCode.held,
   restored: ExitCode.restored,
   'rolled back': ExitCode.restored,
   unfinished: ExitCode.outOfService,
+  'under way': ExitCode.outOfService,
 };
 
 /** The exit code of every command that changes nodes. @param signal Ctrl-C, which counts if it has prevented the change. */
-export function exitCodeOf(ending: Ending, signal?: AbortSignal): ExitCode {
+export function exitCodeOf(ending: keyof typeof EXIT_CODES, signal?: AbortSignal): ExitCode {
   const isUnchanged = ending === 'refused' || ending === 'locked' || ending === 'restored';
   return isUnchanged && signal?.aborted ? ExitCode.interrupted : EXIT_CODES[ending];
 }

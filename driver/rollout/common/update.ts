@@ -63,6 +63,9 @@ export interface NodeUpdateOptions extends Consents {
   deleted?: readonly string[];
 }
 
+/** @returns why the run must stop, as a clause that can follow "because". */
+export type NodeQuestion = (node: PlannedNode, position: { index: number; of: number }) => Promise<string | undefined>;
+
 export interface RollOptions extends NodeUpdateOptions, PlanOptions {
   /** The preview that `up` has just made, and the `updateDigest` of what it has read. */
   previewed?: { plan: RollPlan; digest: string } | undefined;
@@ -82,8 +85,9 @@ export interface RollOptions extends NodeUpdateOptions, PlanOptions {
   /** Asked before each batch. With a reason, the run begins no further node. */
   whyPaused?: () => Promise<string | undefined>;
   /** Awaited before each change of a node, unless a node is out of service. With a reason, the run stops there. */
-  whyNotNode?:
-    ((node: PlannedNode, position: { index: number; of: number }) => Promise<string | undefined>) | undefined;
+  whyNotNode?: NodeQuestion | undefined;
+  /** The same after each change. */
+  whyStopAfterNode?: NodeQuestion | undefined;
   /** Called when the state has everything that the stack file describes. */
   afterLastUpdate?: (options: NodeUpdateOptions) => Promise<void>;
   /** Asks the user to confirm the plan. Nothing is changed when it returns false. */

@@ -1,4 +1,5 @@
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import type { ReadableStack } from '../../engine/state/directRead';
 import { planPorts } from '../../plan/ports';
 import { Blocked } from '../../run/exit';
 import type { NodeUpdateOptions } from '../common/update';
@@ -8,7 +9,7 @@ import type { NodeUpdateOptions } from '../common/update';
  * between two nodes. @param before what the run would do next. @throws Blocked if the plan was made with another program.
  */
 export function refuseOtherProgram(
-  { stack, programDigest }: Pick<NodeUpdateOptions, 'stack' | 'programDigest'>,
+  { stack, programDigest }: Pick<NodeUpdateOptions, 'programDigest'> & { stack: ReadableStack },
   before: string,
   command: string,
 ): void {

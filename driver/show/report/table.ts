@@ -6,7 +6,7 @@ import { changedReleases, shownOutcome } from '../direction';
 import { fluxTable } from '../flux';
 import { bytesText, duration } from '../../run/format';
 import { type NodeReport, type ReportFiles, reportOf, type RunReport } from '../../run/runReport';
-import type { LoggedEvent } from '../../run/events';
+import { isSuccess, type LoggedEvent } from '../../run/events';
 import { textTable } from '../table';
 
 interface PhaseGroup {
@@ -35,11 +35,12 @@ export function phaseGroups(nodes: readonly NodeReport[]): PhaseGroup[] {
     .filter(({ phases }) => nodes.some((node) => phaseCell(node, phases) !== ''));
 }
 
-function nodeTable({ command, nodes }: RunReport): string {
+function nodeTable({ command, nodes, remaining }: RunReport): string {
   const rows = nodes.map((node) => {
     const { name, role, ms } = node;
     const outcome = node.outcome === 'refused' ? 'not changed' : shownOutcome(node);
-    return [name, role, changedReleases(node), ms > 0 ? duration(ms) : '', outcome];
+    const isPartly = remaining.includes(name) && isSuccess(node.outcome);
+    return [name, role, changedReleases(node), ms > 0 ? duration(ms) : '', isPartly ? 'partly changed' : outcome];
   });
   // `destroy` skips the steps with which a node leaves.
   const times = command === 'destroy' ? [] : nodes.flatMap(timeLines);

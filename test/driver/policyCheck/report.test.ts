@@ -28,7 +28,7 @@ const finding = (node: string | undefined, more: Partial<PolicyMessage> = {}): P
   ...more,
 });
 
-const vm = { type: 'VmLegacy', name: 'k8s-work-2-vm', node: 'k8s-work-2' };
+const vm = { urn: '', type: 'VmLegacy', name: 'k8s-work-2-vm', node: 'k8s-work-2' };
 
 const report: PolicyReport = {
   stack: 'prod',
@@ -37,7 +37,7 @@ const report: PolicyReport = {
     { ...vm, action: 'replace', paths: ['description', 'clone', 'cpu', 'memory', 'bios', 'vga'] },
     { ...vm, name: 'k8s-work-2-config', action: 'replace', paths: ['node'] },
     { ...vm, name: 'k8s-work-2-identity', action: 'update', paths: [] },
-    { type: 'File', name: 'image-thor', node: undefined, action: 'create', paths: [] },
+    { urn: '', type: 'File', name: 'image-thor', node: undefined, action: 'create', paths: [] },
     { ...vm, name: 'k8s-work-11-vm', node: 'k8s-work-11', action: 'delete', paths: [] },
   ],
   findings: [

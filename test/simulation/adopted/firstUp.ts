@@ -5,8 +5,8 @@ const { reconcile } = product('build/driver/engine/repairs/reconcile');
 const { addOwnershipTags } = product('build/driver/engine/repairs/ownershipTags');
 const { build } = product('build/driver/features/firstBuild/build');
 const { planBuild } = product('build/driver/features/firstBuild/planBuild');
-const { applyWithoutDrain, permissionsOfUp } = product('build/driver/rollout/commands/withoutDrain');
-const { applyUpdate, withPermissions } = product('build/driver/rollout/common/update');
+const { applyWithoutDrain, confirmUp } = product('build/driver/rollout/commands/withoutDrain');
+const { applyUpdate } = product('build/driver/rollout/common/update');
 const { stackConfig } = product('build/driver/stack/stackFile');
 
 /** The steps of driver/cli/commands/up.ts that read or change a cluster. The others need a project's folder. */
@@ -16,9 +16,8 @@ export async function firstUp(run: Options): Promise<void> {
   await reconcile(run);
   await addOwnershipTags(stack, { report: log.reconciled, signal });
   const planned = await planBuild(run, config);
-  const permissions = permissionsOfUp(planned.plan);
-  const confirmed = withPermissions(run, permissions);
-  await applyWithoutDrain(confirmed, config, planned);
-  const options = { signal, message: 'prox-ops up', deletes: Object.keys(permissions) };
+  const { confirmed, settings } = await confirmUp(run, config, planned, () => Promise.resolve(true));
+  await applyWithoutDrain(confirmed, planned.plan, settings);
+  const options = { signal, message: 'prox-ops up', deletes: Object.keys(confirmed.permissions) };
   await build(confirmed, config, planned, (more) => applyUpdate(confirmed, { ...options, ...more }));
 }

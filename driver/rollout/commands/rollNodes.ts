@@ -1,0 +1,150 @@
+import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
+import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { changesSettings, isDrained } from '../../../config/planner/change';
+import { readState } from '../../engine/state/state';
+import { planNextBatch } from '../../plan/batches';
+import { causesOfUpgrade } from '../../plan/drift/compareNow';
+import type { FullPlan } from '../../plan/readPlan';
+import type { PlannedNode } from '../../plan/rollPlan';
+import { ExitCode } from '../../run/exit';
+import { failureIn, recordOf } from '../../run/record';
+import { causeLines } from '../../show/findings';
+import type { RolloutStatus } from '../cluster/rolloutStatus';
+import type { Deadline } from '../common/deadline';
+import { tryReadLease } from '../common/lease';
+import { afterSettings, outOfTime, stopped, type Result } from '../common/outcome';
+import type { RollOptions } from '../common/update';
+import { changeBatch } from '../methods/changeBatch';
+import { namesInProgress } from '../methods/nodesInProgress';
+import { afterRollback } from '../methods/rollback';
+import type { Continuation } from './continuation';
+import { changeInOrder, toContinue } from './loop';
+
+export interface NodeRollout {
+  options: RollOptions;
+  plan: FullPlan;
+  /** The changes of this run, in their order. */
+  nodes: PlannedNode[];
+  deadline: Deadline;
+  continuation: Continuation;
+  status: RolloutStatus;
+}
+
+/** What `roll` adds to the loop: batches, pauses, time limits, and the checks of a script. */
+export function rollNodes(rollout: NodeRollout): Promise<Result | undefined> {
+  const { options, plan, nodes, status, deadline, continuation } = rollout;
+  const unchecked: PlannedNode[] = [];
+  return changeInOrder(options, {
+    again: 'roll',
+    changes: nodes,
+    continuation,
+    nextBatch: (left) => nextBatch(rollout, left),
+    change: async (batch, index) => {
+      await status.rolling(`${listOf(batch)}, ${index + 1} of ${nodes.length}`);
+      await status.flux.suspendAgain();
+      await deadline.measure(batch, () => changeBatch(options, batch, [index, nodes.length], options.parallel));
+    },
+    afterBatch: async (batch, left) => {
+      const isBack = (name: string): boolean => nodes.some((node) => node.name === name && !left.includes(node));
+      options.goneNodes = plan.goneNodes?.filter((name) => !isBack(name));
+      unchecked.push(...batch);
+      // The script's check would fail, and keep the next node from coming back. So it waits for that node.
+      if (!options.whyStopAfterNode || (await isOutOfService(options, left.slice(0, 1)))) return undefined;
+      return askAfter(rollout, unchecked.splice(0));
+    },
+    advice: (batch, exitCode, index) => adviceAfter(rollout, batch, exitCode, index),
+  });
+}
+
+/** The nodes that may change now, or why none may. */
+async function nextBatch(rollout: NodeRollout, left: PlannedNode[]): Promise<PlannedNode[] | Result> {
+  const { options, plan, nodes, status, deadline } = rollout;
+  const allowed = new Set<PlannedNode>();
+  // An answer of the script may take long. So after each, the batch, the pause and the time that is left are read again.
+  for (;;) {
+    const { nodes: next, alone } = await planNextBatch(options, left);
+    const pause = await options.whyPaused?.();
+    const fitting = pause === undefined ? deadline.fitting(next) : [];
+    // A node that an earlier run has left out of service cannot wait.
+    const batch = fitting.length > 0 ? fitting : await unfinishedIn(options, next);
+    const [first] = batch;
+    if (!first && pause !== undefined) return paused(listOf(next), pause, rollout);
+    if (!first) return outOfTime(deadline.outOfTime(left, left !== nodes || plan.prepare.length > 0));
+    if (options.signal.aborted) return batch;
+    if (first.name === options.ownNode && isDrained(first)) return handOver(first.name, status);
+    const unasked = batch.find((node) => !allowed.has(node));
+    if (!unasked || !options.whyNotNode || (await isOutOfService(options, batch))) {
+      if (alone !== undefined) options.log.progress(`replaced alone: ${alone}`, first.name);
+      return batch;
+    }
+    const index = nodes.length - left.length + batch.indexOf(unasked);
+    const why = await options.whyNotNode(unasked, { index, of: nodes.length });
+    if (why !== undefined) return stoppedByScript(options, `before ${unasked.name}`, why);
+    allowed.add(unasked);
+  }
+}
+
+async function askAfter({ options, nodes }: NodeRollout, changed: PlannedNode[]): Promise<Result | undefined> {
+  for (const node of changed) {
+    const why = await options.whyStopAfterNode?.(node, { index: nodes.indexOf(node), of: nodes.length });
+    if (why !== undefined) return stoppedByScript(options, `after ${node.name}`, why);
+  }
+  return undefined;
+}
+
+function stoppedByScript(options: RollOptions, when: string, why: string): Result {
+  return stopped(ExitCode.interrupted, `The run stopped ${when}, because ${why}. ${toContinue(options, 'roll')}`);
+}
+
+export function paused(before: string, why: string, { options, continuation }: NodeRollout): Result {
+  const next = options.unattended === true ? '' : `\nTo continue afterwards: ${continuation.command()}`;
+  const message = `The run stopped before ${before}, because ${why}${next}`;
+  return { outcome: 'paused', exitCode: ExitCode.ok, message };
+}
+
+/** Whether the change of this batch brings a node back: an earlier run has left it unfinished, or its VM is gone. */
+async function isOutOfService(options: RollOptions, batch: PlannedNode[]): Promise<boolean> {
+  return batch.some(({ name }) => options.goneNodes?.includes(name)) || (await unfinishedIn(options, batch)).length > 0;
+}
+
+async function unfinishedIn({ stack }: RollOptions, batch: PlannedNode[]): Promise<PlannedNode[]> {
+  const inProgress = namesInProgress(await tryReadLease(stack), (await readState(stack)).halfReplacedNodes());
+  return batch.filter(({ name }) => inProgress.includes(name));
+}
+
+/** The next node is the one that this driver runs on. A driver on another node has to continue. */
+async function handOver(name: string, status: RolloutStatus): Promise<Result> {
+  if (await status.keepDriversOff(name))
+    return stopped(
+      ExitCode.handedOver,
+      `The run stopped before ${name}, because it runs on that node itself. To continue, run on another node: ${proxOps('roll')}`,
+    );
+  return stopped(
+    ExitCode.blocked,
+    `${name} cannot be changed, because this run is on that node, like the one before it. Give its pod ` +
+      `the affinity in ${packagePath('docs/automation.md#a-run-and-its-own-node')}, or run elsewhere: ${proxOps('roll')}`,
+  );
+}
+
+async function adviceAfter(
+  { options, continuation }: NodeRollout,
+  batch: PlannedNode[],
+  exitCode: ExitCode,
+  index: number,
+): Promise<string | undefined> {
+  const names = listOf(batch);
+  if (batch.some(changesSettings)) return afterSettings(exitCode, names, index, 'roll');
+  if (exitCode === ExitCode.interrupted)
+    return `The run stopped without changing ${names}. ${toContinue(options, 'roll')}`;
+  if (failureIn(recordOf(options.log.events)) === 'rolled back') return afterRollback(options, batch);
+  if (exitCode !== ExitCode.outOfService) return undefined;
+  // The diagnosis may fail for the same reason as the run.
+  const isUpgrade = batch.some(({ action }) => action === 'upgrade');
+  const causes = isUpgrade ? await causesOfUpgrade(options.stack).catch(() => []) : [];
+  const next = causes.length > 0 ? causeLines(causes).join('\n') : `Fix the cause, then run ${continuation.command()}`;
+  return `The change of ${names} is not finished. ${next}`;
+}
+
+function listOf(batch: PlannedNode[]): string {
+  return batch.map(({ name }) => name).join(', ');
+}

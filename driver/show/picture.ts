@@ -203,7 +203,11 @@ function rowLines(row: LiveViewRow, rows: LiveViewRow[], width: number, columns:
   if (row.startedAt === undefined) return [pc.dim(`· ${name}  ${versions}`)];
   const first = `${pc.cyan('▶')} ${name}  ${versions}  ${timing(row, rows, now)}`;
   const phase =
-    row.phase === undefined ? 'starting' : `${shownPhase(row.phase, row.role)} ${duration(now - (row.phaseAt ?? now))}`;
+    row.phase === undefined
+      ? row.detail
+        ? ''
+        : 'starting'
+      : `${shownPhase(row.phase, row.role)} ${duration(now - (row.phaseAt ?? now))}`;
   return [first, cutToWidth(`    ${[phase, row.detail].filter(Boolean).join(': ')}`, columns)];
 }
 

@@ -22,7 +22,7 @@ function linesOf(row: LiveViewRow): number {
   return isInProgress(row) || isAwaited(row) ? 2 : 1;
 }
 
-/** `up` builds its nodes without a plan or phases, and only reports on them. */
+/** The run reports on a node that is in no plan. */
 export function isAwaited({ startedAt, role, detail }: LiveViewRow): boolean {
   return startedAt === undefined && role === '' && Boolean(detail);
 }

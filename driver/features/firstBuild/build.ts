@@ -10,6 +10,7 @@ import { readState } from '../../engine/state/state';
 import { targetedUpdate } from '../../engine/pulumi/targets';
 import { isOnlyDeleted } from '../../plan/rollPlan';
 import { type NodeUpdateOptions, contextOf } from '../../rollout/common/update';
+import { procedureRun } from '../../rollout/node/procedureRun';
 import { CommandError, ExitCode } from '../../run/exit';
 import { BuildWatch } from './buildWatch';
 import { diagnoseJoin, type Diagnosis } from './diagnosis';
@@ -94,17 +95,25 @@ async function clearForBootstrap(
 }
 
 async function watched(
-  { stack, log, signal }: NodeUpdateOptions,
+  run: NodeUpdateOptions,
   config: StackConfig,
-  { plan, first }: PlannedBuild,
+  { plan, changes, first }: PlannedBuild,
   update: (onEvent: (event: EngineEvent) => void) => Promise<void>,
 ): Promise<void> {
+  const { stack, log, signal } = run;
   const { nodes, endpoint } = planCluster(config);
   let machines: FirstBuildClients | undefined;
   const ask = async (node: NodePlan): Promise<Diagnosis> =>
     diagnoseJoin({ ...(machines ??= await firstBuildClients(stack, config)), node, cluster: config.cluster, endpoint });
   const added = nodes.filter((node) => plan.nodes.some(({ name, action }) => name === node.name && action === 'add'));
-  const watch = new BuildWatch(added, first === undefined, { log, clock: clusterPorts(stack).clock, diagnose: ask });
+  const shown = added.map(({ name, release }) => ({ name, to: release.talos }));
+  const procedure = procedureRun(run, shown, 'added', [changes.length, changes.length + added.length]);
+  const watch = new BuildWatch(added, first === undefined, {
+    log,
+    procedure,
+    clock: clusterPorts(stack).clock,
+    diagnose: ask,
+  });
   const over = new AbortController();
   // After Ctrl-C, the engine would wait for each step's timeout.
   const endIfStopped = (): void => {
@@ -118,7 +127,9 @@ async function watched(
       watch.add(event);
       endIfStopped();
     });
+    watch.end(true);
   } catch (error) {
+    watch.end(false);
     if (signal.aborted) {
       // A run in another container could not prove that the engine with this lock is gone.
       await waitForStackLock(stack, () => undefined);

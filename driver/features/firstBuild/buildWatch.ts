@@ -1,4 +1,5 @@
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
+import type { Run } from '@prox-ops/operations/procedure/changeNodes';
 import type { Clock } from '@prox-ops/operations/runtime/contract/contract';
 import { STEP_TYPES } from '@prox-ops/operations/runtime/contract/table';
 import { ended, named } from '@prox-ops/operations/runtime/words';
@@ -29,7 +30,8 @@ const AWAITED = {
 
 interface Awaited {
   node: NodePlan;
-  phase: keyof typeof AWAITED;
+  /** Undefined: the engine has not come to it, because its image or its template is still being made. */
+  phase?: keyof typeof AWAITED;
   /** When it got to this phase, or last had a reason not to respond. */
   since: number;
   last?: JoinProgress;
@@ -39,6 +41,8 @@ interface Awaited {
 
 interface WatchPorts {
   log: Pick<RunLog, 'emit' | 'hint'>;
+  /** Logs the start and the end of each node. */
+  procedure: Pick<Required<Run>, 'started' | 'ended'>;
   clock: Clock;
   diagnose: (node: NodePlan) => Promise<JoinProgress>;
 }
@@ -57,7 +61,7 @@ export class BuildWatch {
     private readonly ports: WatchPorts,
   ) {
     const since = ports.clock.elapsed();
-    for (const node of nodes) this.awaited.set(node.name, { node, phase: 'vm', since });
+    for (const node of nodes) this.awaited.set(node.name, { node, since });
   }
 
   add({ resourcePreEvent, resOutputsEvent, resOpFailedEvent }: EngineEvent): void {
@@ -74,7 +78,7 @@ export class BuildWatch {
     if (resourcePreEvent && !isDone) this.running.set(urn, { urn, isWait });
     else this.running.delete(urn);
     if (!node || op.startsWith('delete') || resOpFailedEvent) return;
-    if (type === VM_TYPE && isDone) this.enter(node, 'configuration');
+    if (type === VM_TYPE) this.enter(node, isDone ? 'configuration' : 'vm');
     if (type === CONFIGURATION_TYPE) this.enter(node, isDone ? 'join' : 'configuration');
     if (type === HEALTH_GATE_TYPE && isDone) this.finish(node);
   }
@@ -93,6 +97,13 @@ export class BuildWatch {
     void repeat(ASK_EVERY, () => this.ask(signal));
   }
 
+  /** Call it when the update has ended. A node that it has not begun stays without an outcome. */
+  end(hasSucceeded: boolean): void {
+    for (const { node, phase } of [...this.awaited.values()])
+      if (hasSucceeded) this.finish(node);
+      else if (phase !== undefined) this.ports.procedure.ended(node.name, 'unfinished', undefined, undefined);
+  }
+
   /** For the error of the update: each machine that has not joined, with what is known about it. */
   lastWords(): string[] {
     const asked = [...this.awaited.values()].filter(({ last }) => last !== undefined);
@@ -101,7 +112,8 @@ export class BuildWatch {
     );
   }
 
-  private enter(node: NodePlan, phase: Awaited['phase']): void {
+  private enter(node: NodePlan, phase: keyof typeof AWAITED): void {
+    this.ports.procedure.started(node.name);
     const before = this.awaited.get(node.name);
     const now = { node, phase, since: this.ports.clock.elapsed() };
     this.awaited.set(node.name, now);
@@ -112,16 +124,18 @@ export class BuildWatch {
   private finish({ name, role }: NodePlan): void {
     this.awaited.delete(name);
     this.hasControlPlane ||= role === 'controlplane';
-    this.ports.log.emit({ type: 'progress', node: name, message: 'has joined the cluster', detail: 'routine' });
+    this.ports.procedure.started(name);
+    this.ports.procedure.ended(name, 'changed', undefined, undefined);
   }
 
   private report(): void {
     const work = resourcesText([...this.running.values()].filter(({ isWait }) => !isWait));
     if (work !== '' || this.awaited.size === 0) this.say(`waiting for ${work || 'Pulumi'}`);
-    for (const one of this.awaited.values()) if (one.phase !== 'vm' || !one.node.metal) this.reportWait(one);
+    for (const one of this.awaited.values()) this.reportWait(one);
   }
 
   private reportWait(one: Awaited): void {
+    if (one.phase === undefined) return;
     one.isReported = true;
     this.say(`waiting ${AWAITED[one.phase]}${one.last ? `: ${one.last.reported}` : ''}`, one.node.name);
   }
@@ -133,7 +147,7 @@ export class BuildWatch {
   private async ask(signal: AbortSignal): Promise<void> {
     const { clock, diagnose } = this.ports;
     const due = [...this.awaited.values()].filter(
-      ({ phase, since }) => phase !== 'vm' && clock.elapsed() - since >= ASK_EVERY,
+      ({ phase, since }) => phase !== undefined && phase !== 'vm' && clock.elapsed() - since >= ASK_EVERY,
     );
     await fewAtOnce(due, async (one) => {
       const found = signal.aborted ? undefined : await diagnose(one.node).catch(() => undefined);

@@ -11,7 +11,12 @@ import { asRolledOut } from '../../../driver/policyCheck/rolloutChanges';
 import { linesOf, textReport } from '../../../driver/policyCheck/text';
 
 const REPLACED: OpType[] = ['delete-replaced', 'replace', 'create-replacement'];
-const TEMPLATE: ResourceChange = { urn: `urn:pulumi:home::home::prox-ops:cluster:Cluster$prox-ops:node:TalosTemplate$${VM_TYPE}::template-a-vm`, type: VM_TYPE, name: 'template', ops: ['create'] };
+const TEMPLATE: ResourceChange = {
+  urn: `urn:pulumi:home::home::prox-ops:cluster:Cluster$prox-ops:template:VmTemplate$${VM_TYPE}::template-a-vm`,
+  type: VM_TYPE,
+  name: 'template',
+  ops: ['create'],
+};
 
 const resources = (node: string, vm: OpType[], config = vm): ResourceChange[] => [
   { urn: `${node}-vm`, type: VM_TYPE, name: `${node}-vm`, node, ops: vm },

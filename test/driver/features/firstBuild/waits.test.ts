@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import type { NodePlan } from '../../../../config/plan';
-import { CONFIGURATION_TYPE, VM_TYPE } from '../../../../driver/engine/state/state';
+import { CONFIGURATION_TYPE, HEALTH_GATE_TYPE, VM_TYPE } from '../../../../driver/engine/state/state';
 import { BuildWatch } from '../../../../driver/features/firstBuild/buildWatch';
 import { type NewMachine, readJoinProgress, type JoinProgress } from '../../../../driver/features/firstBuild/machines';
 import type { LoggedEvent } from '../../../../driver/run/events';
@@ -119,12 +119,14 @@ describe('the wait for new nodes', () => {
       emit: (one: object) => reports.push(one as LoggedEvent),
       hint: (_: string, text: string) => hints.push(text),
     };
-    const watch = new BuildWatch([node], false, { log, clock, diagnose: () => answer });
+    const ends: string[] = [];
+    const procedure = { started: () => undefined, ended: (name: string, how: string) => ends.push(`${name} ${how}`) };
+    const watch = new BuildWatch([node], false, { log, procedure, clock, diagnose: () => answer });
     watch.add(event);
     watch.start(over.signal);
     await clock.run(clock.delay(90_000));
     over.abort();
-    return { watch, reports, hints };
+    return { watch, reports, hints, ends };
   }
 
   const silent = Promise.resolve({ reported: 'no answer', cause: 'Check the VLAN.' });
@@ -143,6 +145,19 @@ describe('the wait for new nodes', () => {
       [before, now],
       ['waiting for Proxmox to create its VM', 'waiting for it to boot and take its configuration'],
     );
+  });
+
+  it('does not wait for a VM whose creation has not begun, and gives that node no outcome', async () => {
+    const { watch, reports, ends } = await watched({ sequence: 0, timestamp: 0 }, silent);
+    watch.end(false);
+    assert.deepEqual([reports, ends], [[], []]);
+  });
+
+  it('ends a node once, when it has joined or when the update has failed', async () => {
+    const joined = await watched(step('resOutputsEvent', HEALTH_GATE_TYPE), silent);
+    const failed = await watched(configuring, silent);
+    for (const { watch } of [joined, failed]) watch.end(false);
+    assert.deepEqual([joined.ends, failed.ends], [['n1 changed'], ['n1 unfinished']]);
   });
 
   it('reports although the machine keeps its answer back', async () => {

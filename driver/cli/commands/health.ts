@@ -5,6 +5,8 @@ import { awaitRestored } from '@prox-ops/operations/checks/restores';
 import { awaitHealthy, CHECKS, runChecks } from '@prox-ops/operations/checks/runner';
 import { kubernetesNodesCheck, nodesCheck } from '@prox-ops/operations/cluster/nodes';
 import { userVolumesCheck } from '@prox-ops/operations/checks/userVolumes';
+import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { planCluster } from '../../../config/plan';
 import { sayResult, warn } from '../../../tools/print';
 import { clusterAccess, settingsOfSteps } from '../../engine/access/access';
@@ -100,7 +102,7 @@ export async function readHealth(stack: ReadableStack, options: HealthOptions = 
     const found = await diagnoseCluster(stack);
     const isShown = ({ cause }: Diagnosed): boolean =>
       [undefined, cause.node].includes(node) || !cause.node || cause.stopsApi;
-    return { ...found, causes: found.causes.filter(isShown) };
+    return { ...found, causes: found.causes.filter(isShown).map((one) => withoutOwnCommand(one, node)) };
   };
   const before = await diagnosed();
   if (wait) for (const line of causeLines(before.causes)) warn(line);
@@ -118,6 +120,15 @@ export async function readHealth(stack: ReadableStack, options: HealthOptions = 
   const logs =
     report.ok || !hasLogs ? [] : await failingLogs({ ...context, session: reader }, planned.name, planned.address);
   return { ...report, summary: `${planned.name}: ${report.summary}`, node: planned.name, logs: secrets.clean(logs) };
+}
+
+/** The advice to read the logs of a node would lead back here, so what follows it comes first. */
+function withoutOwnCommand(found: Diagnosed, node: string | undefined): Diagnosed {
+  const own = proxOps(`health ${node}`);
+  const lines = found.next.text.split('\n');
+  if (!lines.some((line) => line.endsWith(own))) return found;
+  const rest = lines.map((line) => (line.endsWith(own) ? line.replace(/To .*/, '').trim() : line));
+  return { ...found, next: person(rest.filter(Boolean).join('\n')) };
 }
 
 export function healthReportText(report: Report): string {

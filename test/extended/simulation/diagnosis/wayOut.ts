@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
 import { CURES, restore } from './byHand';
+import { assertNoCircle } from './circles';
 import { PastingOwner } from './pastingOwner';
 import { type Trouble, TROUBLES } from './troubles';
 
@@ -26,6 +27,7 @@ async function followAdvice(size: string, arrange: Arrange, says?: RegExp): Prom
   await owner.backUp();
   const end = await arrange(owner);
   if (says && end) owner.cure = { says, end };
+  await assertNoCircle(site);
   await owner.followAdvice();
   assert.notDeepEqual(owner.story, [], 'status has not noticed it');
 }

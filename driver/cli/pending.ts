@@ -1,6 +1,6 @@
 import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import type { Comparison } from '../plan/drift/compare';
-import { unreadText } from '../plan/drift/findings';
+import { unreadText } from '../plan/drift/differenceText';
 import type { RollPlan } from '../plan/rollPlan';
 import type { StackStatus } from '../plan/stackStatus';
 import { isUnanswered } from '../plan/unanswered';
@@ -15,11 +15,11 @@ export interface ExitCodeFlag {
 
 /** @throws CommandError if the answer is not known. */
 export function exitCodeOfStatus(
-  { drifts, unread, state, causes = [], held = [] }: StackStatus,
+  { edits, manualChanges, unread, state, causes = [], held = [] }: StackStatus,
   situation: Situation | undefined,
 ): ExitCode {
   if (
-    drifts.length + held.length > 0 ||
+    edits.length + manualChanges.length + held.length > 0 ||
     causes.some(({ cause }) => cause.isDown) ||
     situation !== undefined ||
     hasNodeOut(state.lease)
@@ -31,7 +31,7 @@ export function exitCodeOfStatus(
 
 interface Known {
   /** Undefined if the Kubernetes API did not answer. */
-  machines: Pick<Comparison, 'drifts' | 'unread'> | undefined;
+  machines: Pick<Comparison, 'edits' | 'manualChanges' | 'unread'> | undefined;
   lease: RolloutLease | undefined;
 }
 
@@ -56,7 +56,8 @@ export async function exitCodeOfPlan(
     takenBack,
     changed,
     plan.held ?? [],
-    machines?.drifts ?? [],
+    machines?.edits ?? [],
+    machines?.manualChanges ?? [],
   ];
   if (found.some(({ length }) => length > 0) || hasNodeOut(lease)) return ExitCode.pending;
   if (!machines) throw notKnown('The Kubernetes API did not answer.');

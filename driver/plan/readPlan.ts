@@ -125,7 +125,9 @@ export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Kno
   const byNode = [...groupedBy(previewed.changes ?? [], ({ node = '' }) => node)];
   const pending = await fewAtOnce(byNode, async ([name, resources]): Promise<PlannedNode[]> => {
     const sides = known.machines?.sides.get(name);
-    const undone = known.machines?.drifts.filter((one) => one.node === name && isAcceptedLoss(known.config, one)) ?? [];
+    const undone = (known.machines?.manualChanges ?? [])
+      .map(({ difference }) => difference)
+      .filter((one) => one.node === name && isAcceptedLoss(known.config, one));
     const waits =
       sides !== undefined && (pendingProperties({ sides, resources }).length > 0 || awaitsProtection(sides));
     if (name === '' || !(resources.some(isTouched) || undone.length > 0 || waits)) return [];

@@ -1,3 +1,4 @@
+import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import { type ClusterState, nodeState } from '@prox-ops/operations/node/status';
 import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
 import { valueOf } from '@prox-ops/operations/runtime/read';
@@ -14,15 +15,17 @@ import { groupedBy } from '../run/format';
 import { stackConfig } from '../stack/stackFile';
 import { readState } from '../engine/state/state';
 import { clusterPorts } from '../engine/access/ports';
-import type { Comparison, WithValues } from './drift/compare';
+import { type Comparison, differencesIn, type WithValues } from './drift/compare';
 import { compareNow } from './drift/compareNow';
-import type { Drift } from './drift/drift';
+import { differenceText } from './drift/differenceText';
 import { planPorts } from './ports';
 import { failedReleaseFindings } from './rules/failedReleases';
 
 /** A stack's nodes in the stack file and in the cluster. */
 export interface StackStatus
-  extends Pick<Comparison, 'drifts' | 'unread' | 'proxmoxTrouble'>, Partial<Pick<Comparison, 'causes'>> {
+  extends
+    Pick<Comparison, 'edits' | 'manualChanges' | 'unread' | 'proxmoxTrouble'>,
+    Partial<Pick<Comparison, 'causes'>> {
   nodes: NodePlan[];
   /** What Kubernetes and LINSTOR show. It is not Pulumi's state. */
   state: ClusterState;
@@ -62,7 +65,7 @@ export async function stackStatus(stack: ReadableStack): Promise<StackStatus & W
     [...sides].flatMap(([name, { live }]) => (live.image ? [[name, live.image]] : [])),
   );
   const kept = nodes.filter(({ slot }) => slot !== config.releases.active).map(({ name }) => name);
-  const outdated = compared.drifts.flatMap(({ of, node }) => (of === 'release' ? node : []));
+  const outdated = differencesIn(compared).flatMap(({ of, node }) => (of === 'release' ? node : []));
   const failed =
     outdated.length > 0 ? await planPorts(stack).readFailedReleases(stack.workspace.workDir, stack.name) : [];
   const failedReleases = failedReleaseFindings(failed, outdated, config);
@@ -87,9 +90,13 @@ export async function stackStatus(stack: ReadableStack): Promise<StackStatus & W
   };
 }
 
+export function isOfVersion({ of }: NodeDifference): boolean {
+  return of === 'release' || of === 'image';
+}
+
 /** The nodes that run another release or image than the stack file has, with the differences in words. */
-export function outdatedNodes(drifts: readonly Drift[]): Record<string, string[]> {
-  const outdated = drifts.filter(({ of, found, wanted }) => ['release', 'image'].includes(of) && found !== wanted);
+export function outdatedNodes(status: Pick<StackStatus, 'edits' | 'manualChanges'>): Record<string, string[]> {
+  const outdated = differencesIn(status).filter((one) => isOfVersion(one) && one.found !== one.wanted);
   const byNode = groupedBy(outdated, ({ node }) => node);
-  return Object.fromEntries([...byNode].map(([node, own]) => [node, own.map(({ text }) => text)]));
+  return Object.fromEntries([...byNode].map(([node, own]) => [node, own.map(differenceText)]));
 }

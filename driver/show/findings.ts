@@ -1,3 +1,4 @@
+import { uniqBy } from 'es-toolkit/array/uniqBy';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
@@ -6,30 +7,61 @@ import { groupedBy, printable } from '../run/format';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 
 /** A finding of a plan or of an event log. */
-export type ShownFinding = Pick<
+export interface ShownFinding extends Pick<
   Finding,
   'severity' | 'object' | 'expected' | 'found' | 'next' | 'effect' | 'workload'
-> & { code?: string; node?: string | undefined; message?: string };
+> {
+  code?: string;
+  node?: string | undefined;
+  message?: string;
+  cause?: { kind: string };
+  /** The next finding has the same way out, so it is printed only there. */
+  sharesNextWay?: boolean;
+}
 
 /** The warnings of an event. */
 export function loggedWarnings({ warnings }: PreflightEvent): ShownFinding[] {
   return warnings.map(({ remedy, advice = remedy, ...rest }) => ({ ...rest, next: person(advice) }));
 }
 
-/** Each cause once. Findings that differ only in their node become one, whose message names the other nodes. */
+/** Findings belong together if one rule has made them, and one way out ends them. Every output groups them here. */
+function grouped<One extends ShownFinding>(findings: readonly One[]): One[][] {
+  const keyOf = (finding: One): unknown[] => {
+    const { severity, code, cause, next } = finding;
+    // One step often ends several causes, so the diagnosis counts as one rule. Each node's own step keeps its place in the order.
+    if (cause && next?.text) return [severity, next.text];
+    return [severity, code, forAnyNode(next?.text || problemText(finding), finding)];
+  };
+  return [...groupedBy(findings, (finding) => JSON.stringify(keyOf(finding))).values()];
+}
+
+/** Each problem once, group by group, with the way out of its group. A problem of several nodes names the other nodes. */
 export function byCause(findings: readonly ShownFinding[]): ShownFinding[] {
-  const groups = groupedBy(findings, (one) => `${one.severity} ${forAnyNode(problemText(one), one)}`);
-  return [...groups.values()].map((same) => {
-    const first = same[0]!;
-    const others = same.filter((one) => problemText(one) !== problemText(first)).flatMap(({ node }) => node ?? []);
-    const also = others.length > 0 ? ` The same applies to ${named([...new Set(others)], Infinity)}.` : '';
-    // A line without a full stop ends with something to paste, so each node keeps its own.
-    const lines = same.flatMap((one) =>
-      wayLines(one).map((line) => ({ line, key: line.endsWith('.') ? forAnyNode(line, one) : line })),
-    );
-    const text = [...groupedBy(lines, ({ key }) => key).values()].map((alike) => alike[0]!.line).join('\n');
-    return { ...first, message: `${problemText(first)}${also}`, next: person(text) };
+  return grouped(findings).flatMap((group) => {
+    const next = person(sharedWayLines(group).join('\n'));
+    const problems = [...groupedBy(group, (one) => forAnyNode(problemText(one), one)).values()];
+    return problems.map((same, index) => ({
+      ...same[0]!,
+      message: messageForAll(same),
+      next,
+      sharesNextWay: index < problems.length - 1,
+    }));
   });
+}
+
+/** @param same findings that differ only in their node. */
+function messageForAll(same: ShownFinding[]): string {
+  const first = problemText(same[0]!);
+  const others = new Set(same.filter((one) => problemText(one) !== first).flatMap(({ node }) => node ?? []));
+  return others.size > 0 ? `${first} The same applies to ${named([...others], Infinity)}.` : first;
+}
+
+/** A line without a full stop ends with something to paste, so each node keeps its own. */
+function sharedWayLines(group: ShownFinding[]): string[] {
+  const lines = group.flatMap((one) =>
+    wayLines(one).map((line) => ({ line, key: line.endsWith('.') ? forAnyNode(line, one) : line })),
+  );
+  return uniqBy(lines, ({ key }) => key).map(({ line }) => line);
 }
 
 function wayLines({ next }: ShownFinding): string[] {
@@ -49,7 +81,8 @@ function problemText(finding: ShownFinding): string {
 /** The consequence and its cause, and below it what to do. */
 export function findingLines(finding: ShownFinding): string[] {
   const mark = finding.severity === 'blocker' ? '✗' : '!';
-  return [`  ${mark} ${problemText(finding)}`, ...wayLines(finding).map((line) => `    ${line}`)].map(printable);
+  const way = finding.sharesNextWay ? [] : wayLines(finding);
+  return [`  ${mark} ${problemText(finding)}`, ...way.map((line) => `    ${line}`)].map(printable);
 }
 
 /** `2 warnings:` and their lines. Empty without warnings. */
@@ -84,8 +117,7 @@ export function onlyOnce(): (finding: ShownFinding) => boolean {
 
 /** What is wrong, in the order in which it is put right. Several nodes on one host may have the same cause. */
 export function causeLines(causes: readonly Diagnosed[]): string[] {
-  const alike = groupedBy(causes, ({ next }) => next.text);
-  return [...alike].flatMap(([way, same]) =>
-    `${[...new Set(same.map(({ message }) => message))].join(' ')} ${way}`.split('\n').map(printable),
+  return grouped(causes).flatMap((same) =>
+    `${[...new Set(same.map(({ message }) => message))].join(' ')} ${same[0]!.next.text}`.split('\n').map(printable),
   );
 }

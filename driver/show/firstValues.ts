@@ -1,5 +1,5 @@
-import type { Drift } from '../plan/drift/drift';
-import { editLines } from '../plan/drift/findings';
+import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
+import { editLines } from '../plan/drift/differenceText';
 import type { MachineDifference } from '../plan/rollPlan';
 import { differenceLines } from './differences';
 
@@ -11,11 +11,11 @@ export class FirstValues {
   constructor(private readonly print: (text: string) => void) {}
 
   /** Prints nothing once the plan or its error has appeared: the verdict comes last. */
-  show(drifts: Drift[], values: MachineDifference[]): void {
+  show(edits: NodeDifference[], values: MachineDifference[]): void {
     if (this.isOver) return;
-    const hasValues = ({ node, of, setting }: Drift): boolean =>
+    const hasValues = ({ node, of, setting }: NodeDifference): boolean =>
       values.some((one) => one.node === node && one.of === of && one.setting === setting);
-    const others = editLines(drifts.filter((drift) => !hasValues(drift))).map((line) => `  ${line}`);
+    const others = editLines(edits.filter((edit) => !hasValues(edit))).map((line) => `  ${line}`);
     const lines = [...(others.length > 0 ? ['These nodes differ from the stack file:'] : []), ...others];
     const text = [...lines, ...differenceLines(values)].join('\n').trimStart();
     if (text !== '') this.print(`${text}\n\n`);

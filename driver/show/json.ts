@@ -1,9 +1,12 @@
 import { pick } from 'es-toolkit/object/pick';
+import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import type { CheckReport, HealthReport } from '@prox-ops/operations/checks/runner';
 import type { Symptom } from '@prox-ops/operations/cluster/check';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import type { NodeInProgress, RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
-import type { OutageCause } from '../run/results';
+import type { Comparison } from '../plan/drift/compare';
+import { differenceText } from '../plan/drift/differenceText';
+import type { OutageCause, Status } from '../run/results';
 
 /* What --json prints of internal objects. A field that is named here is a promise to scripts; any other field stays private. */
 
@@ -39,6 +42,23 @@ export function causeJson({ code, object, message, next, cause }: Diagnosed): Ou
     message,
     way: next,
   };
+}
+
+/** A script begins with the first one, so the manual changes come first, in their order. */
+export function differencesJson({
+  edits,
+  manualChanges,
+}: Pick<Comparison, 'edits' | 'manualChanges'>): Status['differences'] {
+  const measured = (difference: NodeDifference): Status['differences'][number] => ({
+    ...pick(difference, ['node', 'of', 'setting', 'found', 'wanted']),
+    text: differenceText(difference),
+  });
+  const manual = manualChanges.map(({ difference, message, ways, action, cause }) => ({
+    ...measured(difference),
+    ...(difference.of === 'power' && { text: cause?.because ?? message }),
+    ...{ message, ways, action, cause: cause && pick(cause, ['kind', 'node']) },
+  }));
+  return [...manual, ...edits.map(measured)];
 }
 
 /** The report of `health` or `verify`. */

@@ -5,7 +5,6 @@ import { reasonToRoll } from '../../driver/features/automation/ci/dueRollout';
 import { repositoryFrom } from '../../driver/features/automation/ci/github';
 import { requireSafeSettings } from '../../driver/features/automation/ci/guard';
 import { moveProposedRelease } from '../../driver/features/automation/ci/proposedRelease';
-import { driftOf } from '../../driver/plan/drift/drift';
 import { readStackFile, setRelease } from '../../driver/stack/stackFile';
 import { AWS, ciProject } from '../support/ciProject';
 import { GitHub } from '../support/github';
@@ -93,25 +92,34 @@ describe('a release that a pull request writes into the active slot', () => {
 });
 
 describe('an unattended rollout without maintenance windows', () => {
-  function reason(drifts: object[], { down = '', lease = undefined as object | undefined } = {}) {
+  function reason(
+    edits: object[],
+    { down = '', manualChanges = [] as object[], lease = undefined as object | undefined } = {},
+  ) {
     const { nodes } = planCluster(production());
     const state = { lease, nodes: nodes.map(({ name }) => ({ name, ready: name !== down })) };
-    return reasonToRoll({ nodes, drifts, state } as never);
+    return reasonToRoll({ nodes, edits, manualChanges, state } as never);
   }
 
   it('is due while a node has another release or is in progress, but not because one is down', () => {
-    const release = driftOf({ node: 'k8s-work-1', of: 'release', setting: 'talos' }, 'v1.11.2', 'v1.11.3');
+    const release = {
+      node: 'k8s-work-1',
+      of: 'release',
+      setting: 'talos',
+      found: 'v1.11.2',
+      wanted: 'v1.11.3',
+    } as const;
     assert.equal(reason([release]), 'k8s-work-1: Talos v1.11.2, wanted v1.11.3');
     assert.equal(reason([release], { down: 'k8s-work-1' }), undefined);
-    assert.equal(reason([{ ...release, ways: {} }]), undefined);
+    assert.equal(reason([], { manualChanges: [{ difference: release }] }), undefined);
     const lease = { inProgress: [{ node: 'k8s-work-1', step: 'drain' }] };
     assert.equal(reason([], { lease }), 'k8s-work-1 is out of service');
   });
 
   it('is due for new extensions of the control planes, but not for those of the workers or for other changes', () => {
-    const extensions = (node: string) => ({ node, of: 'image', text: 'other extensions' });
+    const extensions = (node: string) => ({ node, of: 'image', setting: 'extensions', hidesValues: true });
     const others = ['hardware', 'configuration'].map((of) => ({ node: 'k8s-ctrl-1', of, found: '1', wanted: '2' }));
-    const slot = driftOf({ node: 'k8s-ctrl-1', of: 'release', setting: 'slot' }, 'a', 'a');
+    const slot = { node: 'k8s-ctrl-1', of: 'release', setting: 'slot', found: 'a', wanted: 'a' } as const;
     assert.equal(reason([extensions('k8s-work-1'), ...others, slot]), undefined);
     assert.equal(reason([extensions('k8s-ctrl-1')]), 'k8s-ctrl-1: other extensions');
   });

@@ -2,7 +2,6 @@ import type { HealthReport } from '@prox-ops/operations/checks/runner';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
-import type { Drift } from '../../plan/drift/drift';
 import { outdatedNodes, stackStatus, type StackStatus } from '../../plan/stackStatus';
 import { messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
@@ -22,14 +21,14 @@ type Verdict = Pick<ScheduledResult, 'ok' | 'text'>;
 
 export async function runScheduledChecks(stack: Stack): Promise<ScheduledResult[]> {
   let reading: Promise<StackStatus> | undefined;
-  const drifts = async (): Promise<Drift[]> => (await (reading ??= stackStatus(stack))).drifts;
+  const status = (): Promise<StackStatus> => (reading ??= stackStatus(stack));
   const files = { stackName: stack.name, directory: stack.workspace.workDir, stackFile: stackFileOf(stack) };
   return [
     await resultOf('health', `${stack.name}: the cluster is unhealthy`, async () =>
       healthVerdict(await readHealth(stack)),
     ),
     await resultOf('stale-versions', `${stack.name}: some versions are not the wanted ones`, async () =>
-      versionsVerdict(await versionsOf(stack), outdatedNodes(await drifts())),
+      versionsVerdict(await versionsOf(stack), outdatedNodes(await status())),
     ),
     await resultOf('secrets-age', `${stack.name}: Talos secrets are due for renewal`, async () => {
       const held = await requireSecrets(stack);
@@ -37,7 +36,7 @@ export async function runScheduledChecks(stack: Stack): Promise<ScheduledResult[
       return secretsVerdict(ages, agesText(held, ages));
     }),
     await resultOf('waiting', `${stack.name}: a merged change is waiting`, async () => {
-      const text = await waitingText(files, await stackConfig(stack), await drifts());
+      const text = await waitingText(files, await stackConfig(stack), (await status()).edits);
       if (text === undefined) return { ok: true, text: 'No change has missed its maintenance window.' };
       return { ok: false, text: markdownBlock(text) };
     }),

@@ -30,10 +30,10 @@ async function showEdits(flags: PlanCommandOptions, first: FirstValues): Promise
   const project = projectFrom(flags);
   const stack = readableStack(project);
   await previewRollbacks(project, stack, () => undefined);
-  const { nodes, drifts, values } = await stackStatus(stack);
+  const { nodes, edits, values } = await stackStatus(stack);
   const names = flags.replace ?? flags.nodes;
   const isAsked = ({ node }: { node: string }): boolean =>
     (names?.includes(node) ?? true) &&
     (flags.role === undefined || nodes.some(({ name, role }) => name === node && role === flags.role));
-  first.show(drifts.filter(isAsked), values().filter(isAsked));
+  first.show(edits.filter(isAsked), values().filter(isAsked));
 }

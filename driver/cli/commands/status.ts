@@ -1,3 +1,4 @@
+import { haveSameDifference } from '@prox-ops/operations/runtime/findings/difference';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import type { ClusterState } from '@prox-ops/operations/node/status';
@@ -20,10 +21,9 @@ import { type ExitCodeFlag, exitCodeOfStatus } from '../pending';
 import { whyWaiting } from '../../features/automation/waiting';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
-import { type Drift, isManualChange } from '../../plan/drift/drift';
-import { editLines, rollLine, manualChangeFindings, unreadText } from '../../plan/drift/findings';
+import { editLines, rollLine, unreadText } from '../../plan/drift/differenceText';
 import { causeLines, warningLines } from '../../show/findings';
-import { causeJson, leaseJson } from '../../show/json';
+import { causeJson, differencesJson, leaseJson } from '../../show/json';
 
 /** The fields of the JSON that do not come from the comparison. */
 type OfCommand = 'backup' | 'pause' | 'situation' | 'causes' | 'waiting';
@@ -38,7 +38,7 @@ export async function statusCommand(options: CommonOptions & ExitCodeFlag): Prom
   const causes = status?.causes ?? situation?.causes ?? [];
   const config = status && (await stackConfig(stack));
   // Without windows, the advice to run `roll` says it all.
-  const waiting = config?.rollout.windows.length ? await whyWaiting(project, config, status?.drifts ?? []) : undefined;
+  const waiting = config?.rollout.windows.length ? await whyWaiting(project, config, status?.edits ?? []) : undefined;
   if (options.json === true) {
     const json = {
       ...statusJson(status ?? (await withoutAnswer(stack))),
@@ -70,21 +70,23 @@ export async function readStackStatus(
 /** The nodes of the stack file, for a cluster that cannot be asked. */
 async function withoutAnswer(stack: ReadableStack): Promise<StackStatus> {
   const { nodes } = planCluster(await stackConfig(stack, { runsSops: false }));
-  return { nodes, state: { nodes: [] }, installed: {}, drifts: [], unread: [] };
+  return { nodes, state: { nodes: [] }, installed: {}, edits: [], manualChanges: [], unread: [] };
 }
 
 function statusJson({
   nodes: planned,
   state,
   installed,
-  drifts,
+  edits,
+  manualChanges,
   unread,
   linstorTrouble,
   held = [],
 }: StackStatus): object {
+  const differences = differencesJson({ edits, manualChanges });
   const nodes = planned.map((node) => {
     const schematic = installed[node.name];
-    const differs = drifts.filter((one) => one.node === node.name).map(({ text }) => text);
+    const differs = differences.filter((one) => one.node === node.name).map(({ text }) => text);
     if (held.includes(node.name)) differs.push('held on a release that is older than the active one');
     return {
       wanted: node.release,
@@ -100,17 +102,13 @@ function statusJson({
     ...state,
     nodes,
     lease,
-    stopped: stoppedLines(drifts),
-    differences: drifts,
+    stopped: manualChanges.flatMap(({ difference, message, next }) =>
+      difference.of === 'power' ? `${message} ${next.text}` : [],
+    ),
+    differences,
     unread,
     linstorTrouble,
   } satisfies Omit<Status, OfCommand>;
-}
-
-function stoppedLines(drifts: Drift[]): string[] {
-  return manualChangeFindings(drifts.filter(({ of }) => of === 'power')).map(
-    ({ message, next }) => `${message} ${next?.text}`,
-  );
 }
 
 function currentNode({ name }: NodePlan, state: ClusterState): ClusterState['nodes'][number] | undefined {
@@ -119,7 +117,7 @@ function currentNode({ name }: NodePlan, state: ClusterState): ClusterState['nod
 
 /** @param waiting why the edits have not been applied. */
 export function statusText(status: StackStatus, situation: Situation | undefined, waiting?: string): string {
-  const { nodes, state, drifts, causes = [], withoutVm = [] } = status;
+  const { nodes, state, edits, causes = [], withoutVm = [] } = status;
   const rows = nodes.map((node) => {
     const current = currentNode(node, state);
     const { name, role, release } = node;
@@ -128,8 +126,10 @@ export function statusText(status: StackStatus, situation: Situation | undefined
   });
   const table = textTable(['node', 'role', 'state', 'Talos', 'wanted', 'kubelet'], rows);
   const isIdle = !situation && !state.lease?.holder && !causes.some(hidesNodes);
-  const next = isIdle && !drifts.every(isManualChange) ? [rollLine(drifts)] : [];
-  const manualChanges = warningLines(manualChangeFindings(drifts.filter(({ cause }) => !cause)));
+  const next = isIdle && edits.length > 0 ? [rollLine(edits)] : [];
+  const unnamed = status.manualChanges.filter(
+    (one) => !one.cause && !causes.some((cause) => haveSameDifference(cause, one)),
+  );
   const rollout = situation ? situationText({ ...situation, causes: [] }) : leaseText(state);
   const kept = isIdle ? keptLines(status.kept) : [];
   return [
@@ -139,7 +139,7 @@ export function statusText(status: StackStatus, situation: Situation | undefined
     ...(waiting === undefined ? [] : [waiting]),
     ...(isIdle ? warningLines(status.failedReleases ?? []) : []),
     ...next,
-    ...manualChanges,
+    ...warningLines(unnamed),
     ...kept,
     rollout,
     ...storageLines(status),
@@ -153,12 +153,12 @@ function hidesNodes({ cause: { kind, isDown } }: Diagnosed): boolean {
 
 /** The edits that wait for a rollout, or that nothing differs. */
 function staleLines(status: StackStatus, situation: Situation | undefined): string[] {
-  const { drifts, unread, state, causes = [], held = [] } = status;
+  const { manualChanges, unread, state, causes = [], held = [] } = status;
   const unknown = unread.length > 0 ? [whyUnread(status)] : [];
-  const edits = editLines(drifts).map((line) => `  ${line}`);
+  const edits = editLines(status.edits).map((line) => `  ${line}`);
   if (edits.length > 0) return [...unknown, 'These nodes differ from the stack file:', ...edits];
   const isUnfinished = Boolean(state.lease?.inProgress.length) && situation?.kind !== 'host drained';
-  return isUnfinished || drifts.length + unread.length + held.length > 0 || causes.some(hidesNodes)
+  return isUnfinished || manualChanges.length + unread.length + held.length > 0 || causes.some(hidesNodes)
     ? unknown
     : ['All nodes are up to date.'];
 }

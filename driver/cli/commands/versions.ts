@@ -10,9 +10,8 @@ import { drawbacksIn } from '../../../config/machines/drawbacks';
 import { planChanges } from '../../../config/planner/planner';
 import type { NextStep } from '../../../config/releases/upgradePath';
 import type { StackConfig } from '../../../config/schema';
-import type { Drift } from '../../plan/drift/drift';
-import { editLines, rollLine, manualChangeFindings } from '../../plan/drift/findings';
-import { stackStatus } from '../../plan/stackStatus';
+import { editLines, rollLine } from '../../plan/drift/differenceText';
+import { isOfVersion, type StackStatus, stackStatus } from '../../plan/stackStatus';
 import { factoryList } from '../../plan/rules/unknownReleases';
 import { warningLines } from '../../show/findings';
 import { sayResult } from '../../../tools/print';
@@ -43,9 +42,8 @@ export async function versionsCommand(
   const compared = compareVersions(pins, config, planCluster(config).nodes, installed, hasOwnPins(project.directory));
   const differences = [...compared.differences, ...heldLines(heldNodes(config))];
   const versions = { ...compared, differences, rows: compared.rows.map((row) => forCluster(row, config, releases)) };
-  const drifts = status?.drifts.filter(({ of }) => of === 'release' || of === 'image') ?? [];
   const used = Object.values(config.nodes).flatMap(({ variant }) => variantExtensions(config, variant));
-  sayResult(options, versions, versionsText(versions, used, drifts));
+  sayResult(options, versions, versionsText(versions, used, status));
   return options.check === true && versions.differences.length > 0 ? ExitCode.blocked : ExitCode.ok;
 }
 
@@ -88,14 +86,19 @@ function forCluster(row: VersionRow, config: StackConfig, releases: string[]): V
 }
 
 /** Only what the cluster uses. @param extensions of its nodes. */
-function versionsText({ rows: all, tools, differences }: Versions, extensions: string[], drifts: Drift[]): string {
+function versionsText(
+  { rows: all, tools, differences }: Versions,
+  extensions: string[],
+  status: StackStatus | undefined,
+): string {
   const asked = all.some(({ installed }) => installed !== undefined);
   const rows = all.filter(({ group, name, installed = {} }) =>
     group === 'extension'
       ? extensions.includes(name)
       : group === 'release' || !asked || Object.keys(installed).length > 0,
   );
-  const edits = editLines(drifts).map((line) => `  ${line}`);
+  const edits = status?.edits.filter(isOfVersion) ?? [];
+  const manualChanges = status?.manualChanges.filter(({ difference }) => isOfVersion(difference)) ?? [];
   const cells = rows.map((row) => {
     return [labelOf(row), row.pinned, row.stack ?? '', ...(asked ? [installedText(row.installed ?? {})] : [])];
   });
@@ -105,8 +108,10 @@ function versionsText({ rows: all, tools, differences }: Versions, extensions: s
     `Programs: ${programs.join(', ')}.`,
     ...rows.flatMap(nextText),
     ...(differences.length === 0 ? ['All versions match versions.yaml.'] : differences),
-    ...(edits.length > 0 ? ['These nodes differ from the stack file:', ...edits, rollLine(drifts)] : []),
-    ...warningLines(manualChangeFindings(drifts)),
+    ...(edits.length > 0
+      ? ['These nodes differ from the stack file:', ...editLines(edits).map((line) => `  ${line}`), rollLine(edits)]
+      : []),
+    ...warningLines(manualChanges),
   ].join('\n');
 }
 

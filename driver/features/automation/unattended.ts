@@ -161,7 +161,7 @@ export class UnattendedRun {
   private async waiting(): Promise<{ text: string | undefined } | undefined> {
     const { project, config } = this;
     if (!config || (this.window && !(await missedWindow(project, config.rollout.windows)))) return undefined;
-    return { text: await waitingText(project, config, (await stackStatus(readableStack(project))).drifts) };
+    return { text: await waitingText(project, config, (await stackStatus(readableStack(project))).edits) };
   }
 
   /** Follows the run. Once that has an event log, it sends its own ending. */

@@ -1,11 +1,11 @@
 import { basename } from 'node:path';
 import { z } from 'zod';
+import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { type Opening, openingsFrom, openingText, type MaintenanceWindow } from '../../../config/releases/windows';
 import type { StackFileRole, StackConfig } from '../../../config/schema';
 import type { Project } from '../../engine/project/project';
-import { type Drift, isManualChange } from '../../plan/drift/drift';
-import { editLines } from '../../plan/drift/findings';
+import { editLines } from '../../plan/drift/differenceText';
 import { patchFilesOf } from '../../stack/stackFile';
 import { StackNote } from '../../engine/state/stackNote';
 import { checkoutOf } from './applied/checkout';
@@ -18,9 +18,8 @@ import { git } from './ci/git';
  * In a maintenance window, every change is applied. Without windows, the workflow on GitHub starts only for another release
  * or installer, or for another schematic of a control plane: no one has chosen a time for the other changes.
  */
-export function startsWithoutWindow(drift: Drift, role: StackFileRole | undefined): boolean {
-  const { of, found, wanted } = drift;
-  if (isManualChange(drift) || (of !== 'release' && of !== 'image')) return false;
+export function startsWithoutWindow({ of, found, wanted }: NodeDifference, role: StackFileRole | undefined): boolean {
+  if (of !== 'release' && of !== 'image') return false;
   return found !== wanted || (wanted === undefined && role === 'controlplane');
 }
 
@@ -73,9 +72,9 @@ export async function missedWindow(
 export async function whyWaiting(
   project: Project,
   { rollout: { windows } }: StackConfig,
-  drifts: readonly Drift[],
+  edits: readonly NodeDifference[],
 ): Promise<string | undefined> {
-  if (drifts.every(isManualChange)) return undefined;
+  if (edits.length === 0) return undefined;
   if (windows.length === 0)
     return `These changes wait for a person, because the stack file has no maintenance window. To apply them: ${proxOps('roll')}`;
   const missed = await missedWindow(project, windows);
@@ -87,8 +86,8 @@ export async function whyWaiting(
 
 /** The same with the changes, one node in a line. */
 export async function waitingText(
-  ...[project, config, drifts]: Parameters<typeof whyWaiting>
+  ...[project, config, edits]: Parameters<typeof whyWaiting>
 ): Promise<string | undefined> {
-  const why = await whyWaiting(project, config, drifts);
-  return why && [why, ...editLines([...drifts]).map((line) => `  ${line}`)].join('\n');
+  const why = await whyWaiting(project, config, edits);
+  return why && [why, ...editLines(edits).map((line) => `  ${line}`)].join('\n');
 }

@@ -21,7 +21,7 @@ import { newCredentials } from './newCredentials';
 import { TOKEN_KEY, type TokenChange } from './proxmoxToken';
 import { clientCredentialsIn } from '../../engine/repairs/credentials';
 import { compareNow } from '../../plan/drift/compareNow';
-import { manualChangeFindings, unreadText } from '../../plan/drift/findings';
+import { unreadText } from '../../plan/drift/differenceText';
 
 export interface Rotation {
   stack: Stack;
@@ -102,15 +102,15 @@ export async function rotateClientCredentials(
 
 /** With new credentials, the provider sends each machine its whole configuration. @throws Blocked if one would lose a change. */
 export async function refuseLostConfiguration(stack: Stack): Promise<void> {
-  const { drifts, sides, unread } = await compareNow(stack, 'manual changes');
+  const { manualChanges, sides, unread } = await compareNow(stack, 'manual changes');
   const unreachable = unread.filter((name) => sides.get(name)?.live.configuration === undefined);
   if (unreachable.length > 0)
     throw new Blocked(`The rotation stopped. ${unreadText(unreachable)} Try again when it answers.`);
-  const lost = manualChangeFindings(
-    drifts.filter(({ of, setting }) => of === 'configuration' || setting === 'kubernetes'),
+  const lost = manualChanges.filter(
+    ({ difference: { of, setting } }) => of === 'configuration' || setting === 'kubernetes',
   );
   if (lost.length === 0) return;
-  const lines = lost.map(({ message, next }) => `${message}\n${next?.text ?? ''}`);
+  const lines = lost.map(({ message, next }) => `${message}\n${next.text}`);
   throw new Blocked(
     ['The rotation stopped, because it would undo what was changed with talosctl.', ...lines].join('\n'),
   );

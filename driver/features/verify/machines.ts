@@ -1,3 +1,4 @@
+import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import { type Check, type Symptom, symptom, verdict } from '@prox-ops/operations/cluster/check';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { counted, named } from '@prox-ops/operations/runtime/words';
@@ -6,18 +7,17 @@ import { variantExtensions } from '../../../config/nodes/variants';
 import { type NodePlan, planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import type { Comparison as Whole } from '../../plan/drift/compare';
-import type { Drift } from '../../plan/drift/drift';
-import { editLines, manualChangeFindings, unreadText } from '../../plan/drift/findings';
+import { editLines, unreadText } from '../../plan/drift/differenceText';
 import { liveSchematic, type Sides } from '../../plan/drift/sides';
 
-type Comparison = Pick<Whole, 'drifts' | 'sides' | 'unread'>;
+type Comparison = Pick<Whole, 'edits' | 'manualChanges' | 'sides' | 'unread'>;
 
 /** A check that shows a part of the comparison. */
 interface Part extends Pick<Check, 'id' | 'describe' | 'how'> {
   expected: string;
   /** What it reports if nothing differs. */
   good: string;
-  has: (drift: Drift) => boolean;
+  has: (difference: NodeDifference) => boolean;
   /** The nodes about which the comparison lacks the facts for this part. */
   unknown: (comparison: Comparison) => string[];
 }
@@ -33,11 +33,7 @@ export function comparedChecks(
     ...about,
     run: async () => {
       const comparison = await (compared ??= compare());
-      return verdict(
-        [...problemsOf(comparison.drifts.filter(has)), ...notCompared(unknown(comparison), comparison)],
-        expected,
-        good,
-      );
+      return verdict([...problemsOf(comparison, has), ...notCompared(unknown(comparison), comparison)], expected, good);
     },
   });
   return {
@@ -48,12 +44,12 @@ export function comparedChecks(
   };
 }
 
-function problemsOf(drifts: Drift[]): Symptom[] {
+function problemsOf({ edits, manualChanges }: Comparison, has: Part['has']): Symptom[] {
   return [
-    ...editLines(drifts).map((line) => symptom(line, `${line}. To apply that: ${proxOps('roll')}`)),
-    ...manualChangeFindings(drifts).map(({ node, object, message, next }) =>
-      symptom(`${node}: ${object}`, `${message}\n${next?.text}`),
-    ),
+    ...editLines(edits.filter(has)).map((line) => symptom(line, `${line}. To apply that: ${proxOps('roll')}`)),
+    ...manualChanges
+      .filter(({ difference }) => has(difference))
+      .map(({ node, object, message, next }) => symptom(`${node}: ${object}`, `${message}\n${next.text}`)),
   ];
 }
 

@@ -4,7 +4,7 @@ import { readConfig } from '@prox-ops/operations/clients/proxmox/reads';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { LOST_STATE } from '@prox-ops/operations/runtime/findings/runbooks';
 import { hasAddress, liveOptions, plannedOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
-import { type Drift, driftBy } from './drift';
+import { changeBy, type ManualChange } from './manualChange';
 import type { Readers, RecordedNode, Sides } from './sides';
 import { onHost } from '@prox-ops/operations/runtime/findings/ways';
 import { ownershipTagsIn } from '@prox-ops/operations/clients/proxmox/ownershipTag';
@@ -42,7 +42,7 @@ function isInNetworkOf({ net0: own }: VmOptions, { net0: other }: VmOptions): bo
   return other !== undefined && ['bridge', 'tag', 'link_down'].every((part) => other[part] === own?.[part]);
 }
 
-export function manualClones({ recorded, live: { row, clones = [] } }: Sides): Drift[] {
+export function manualClones({ recorded, live: { row, clones = [] } }: Sides): ManualChange[] {
   const { name: node, address } = recorded.node;
   const identity = hasAddress(plannedOptions(recorded.vm ?? {}), address) ? `address ${address}` : 'identity';
   return clones.map(({ vmid, name = 'no name', node: host, status }) => {
@@ -50,7 +50,7 @@ export function manualClones({ recorded, live: { row, clones = [] } }: Sides): D
     const clone = `VM ${vmid} (${name}) is a copy of ${node}`;
     const stayOff = ['qm', 'set', vmid, '--onboot', 0];
     if (status !== 'running')
-      return driftBy('clone', about, `${clone}, and would take its ${identity} when ${host} boots.`, {
+      return changeBy('clone', about, `${clone}, and would take its ${identity} when ${host} boots.`, {
         undo: onHost('keep the copy off', host, stayOff),
       });
     if (row === null && name === node) {
@@ -60,10 +60,10 @@ export function manualClones({ recorded, live: { row, clones = [] } }: Sides): D
         ? `\nTo give ${node} the data disk of that backup, first run: ${proxOps(`restore-disk ${node} --from ${vmid}`)}`
         : '';
       const text = `If prox-ops has created VM ${vmid}, this state is too old: see ${LOST_STATE}\nIf you have restored that VM from a backup, shut it down, and run: ${proxOps('status')}${takeDisk}`;
-      return driftBy('clone-start', about, message, { undo: { text } });
+      return changeBy('clone-start', about, message, { undo: { text } });
     }
     // At a shutdown, Talos would drain the real node, which has the same name.
-    return driftBy('clone-start', about, `${clone}, and runs with its ${identity}, so ${node} is not changed.`, {
+    return changeBy('clone-start', about, `${clone}, and runs with its ${identity}, so ${node} is not changed.`, {
       undo: onHost('stop the copy and keep its disks', host, stayOff, ['qm', 'stop', vmid]),
     });
   });

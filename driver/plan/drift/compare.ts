@@ -1,10 +1,12 @@
 import { partition } from 'es-toolkit/array/partition';
+import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { type TalosCli, TalosError } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
+import { causesOf } from '@prox-ops/operations/diagnosis/causes';
 import {
   type DiagnosisFacts,
   guestOf,
@@ -30,9 +32,9 @@ import { removedNodes } from '../renamedNodes';
 import type { MachineDifference } from '../rollPlan';
 import { builtSchematic, schematicTextOf } from '../../engine/state/schematics';
 import { findManualChanges, hasOtherImage, hasOtherSettings, isUnmanaged } from './manualChanges';
-import type { Drift } from './drift';
+import type { ManualChange } from './manualChange';
 import { type StackAndState, readClusterFacts } from './facts';
-import { needsNewVm, diagnoseDrifts } from './outages';
+import { inRepairOrder, needsNewVm, nodesThatAreOff, withObstacles } from './repairOrder';
 import { editsOf } from './edits';
 import { manualHostPartChanges } from './hostParts';
 import { readLive } from './readLive';
@@ -50,9 +52,12 @@ export interface Comparison {
   causes: Diagnosed[];
   /** Of the nodes that have joined, by name. They have secrets. */
   sides: Map<string, Sides>;
-  drifts: Drift[];
-  /** What `nodes.NAME.unmanaged` lists. It is no drift, and matters only to a run that would undo it. */
-  unmanaged?: Drift[];
+  /** The edits of the stack file that wait for a rollout. */
+  edits: NodeDifference[];
+  /** `roll` undoes none of them unasked. In the order in which their ways out work. */
+  manualChanges: ManualChange[];
+  /** What `nodes.NAME.unmanaged` lists. It matters only to a run that would undo it. */
+  unmanaged?: ManualChange[];
   /** Nodes whose machine or VM did not answer, although nothing explains that. */
   unread: string[];
   /** Why Proxmox did not list its VMs. */
@@ -60,7 +65,7 @@ export interface Comparison {
 }
 
 export interface WithValues {
-  /** The old and new values of the edited Talos settings, which `drifts` only name. */
+  /** The old and new values of the edited Talos settings, which `edits` only name. */
   values: () => MachineDifference[];
 }
 
@@ -92,7 +97,7 @@ export async function compareCluster(
     readSides(stack, known, joined, what),
     what === 'all' && fewAtOnce(joined, render),
   ]);
-  const found = await fewAtOnce(all, async (sides): Promise<Drift[]> => {
+  const found = await fewAtOnce(all, async (sides): Promise<Pick<Comparison, 'edits' | 'manualChanges'>> => {
     const { wanted } = sides;
     if (what === 'manual changes' && hasOtherSettings(sides)) await render(sides);
     const next = rendered.get(wanted.name);
@@ -103,28 +108,47 @@ export async function compareCluster(
       sides,
     );
     const edits = what === 'all' ? editsOf(known, sides, next) : [];
-    return [...edits.filter((edit) => !manualChanges.some((one) => isAbout(one, edit))), ...manualChanges];
+    return {
+      edits: edits.filter((edit) => !manualChanges.some((one) => isAbout(one.difference, edit))),
+      manualChanges,
+    };
   });
-  const differences = secrets.clean([...found.flat(), ...(what === 'all' ? membership(known) : [])]);
-  const [unmanaged, changes] = partition(differences, (one) => isUnmanaged(config, one));
-  const compared = all.filter(({ isOut }) => !isOut).map(({ wanted }) => wanted.name);
+  const edits = secrets.clean([...found.flatMap((one) => one.edits), ...(what === 'all' ? membership(known) : [])]);
+  const byHand = secrets.clean(found.flatMap((one) => one.manualChanges));
+  const [unmanaged, ofNodes] = partition(byHand, (one) => isUnmanaged(config, one));
   const newer = all.flatMap(({ wanted, live }) => newerReleases(state, wanted, live.config));
-  // The preflight of a plan has its own findings about the hosts.
-  const { facts, causes, drifts } = diagnoseDrifts(
-    { ...read, newerReleases: newer },
-    { changes, ofHosts, shown: what === 'all' },
-    compared,
-  );
-  const isOff = (name: string): boolean => drifts.some(({ node, of }) => node === name && of === 'power');
+  const facts = withObstacles({ ...read, newerReleases: newer }, [...ofNodes, ...ofHosts]);
+  const causes = secrets.clean(causesOf(facts));
+  const off = nodesThatAreOff(causes).filter(({ node }) => all.some((one) => one.wanted.name === node && !one.isOut));
+  const manualChanges = inRepairOrder([
+    ...unlessOutdated(ofNodes, causes),
+    // The preflight of a plan has its own findings about the hosts.
+    ...(what === 'all' ? ofHosts : []),
+    ...off,
+  ]);
+  const isOff = (name: string): boolean => off.some(({ node }) => node === name);
   const unread = all
     .filter((one) => !one.isOut && !isOff(one.wanted.name) && !isRead(one))
     .map(({ wanted }) => wanted.name);
   const values = (): MachineDifference[] =>
     secrets.clean(
-      all.flatMap((one) => editedValues(one, rendered.get(one.wanted.name), drifts, [...plaintexts.values()])),
+      all.flatMap((one) => editedValues(one, rendered.get(one.wanted.name), edits, [...plaintexts.values()])),
     );
   const sides = new Map(all.map((one) => [one.wanted.name, one]));
-  return { facts, causes, sides, drifts, unmanaged, unread, proxmoxTrouble, values };
+  return { facts, causes, sides, edits, manualChanges, unmanaged, unread, proxmoxTrouble, values };
+}
+
+/** Every difference that was measured, whoever has made it. */
+export function differencesIn({ edits, manualChanges }: Pick<Comparison, 'edits' | 'manualChanges'>): NodeDifference[] {
+  return [...edits, ...manualChanges.map(({ difference }) => difference)];
+}
+
+/** What another copy of the state has done only looks like a manual change. Undoing it would downgrade the node. */
+function unlessOutdated(changes: ManualChange[], causes: Diagnosed[]): ManualChange[] {
+  const outdated = causes.find(({ cause }) => cause.kind === 'state outdated');
+  if (!outdated) return changes;
+  const { message, next, cause } = outdated;
+  return changes.map((change) => ({ ...change, message, next, ways: { undo: next }, cause }));
 }
 
 /**
@@ -157,7 +181,7 @@ function joinedNodes({ config, state }: StackAndState): Joined[] {
   });
 }
 
-type Reading = { read: DiagnosisFacts; all: Sides[]; ofHosts: Drift[] } & Pick<Comparison, 'proxmoxTrouble'>;
+type Reading = { read: DiagnosisFacts; all: Sides[]; ofHosts: ManualChange[] } & Pick<Comparison, 'proxmoxTrouble'>;
 
 async function readSides(stack: ReadableStack, known: StackAndState, joined: Joined[], what: Depth): Promise<Reading> {
   const { config, state } = known;
@@ -213,26 +237,23 @@ function isRead({ recorded, live }: Sides): boolean {
   return liveSchematic(live) !== undefined && (recorded.node.metal === true || isVmRead);
 }
 
-function isAbout(manualChanges: Drift, edit: Drift): boolean {
-  return (
-    manualChanges.of === edit.of && manualChanges.setting === (edit.setting === 'kubelet' ? 'kubernetes' : edit.setting)
-  );
+function isAbout(manual: NodeDifference, edit: NodeDifference): boolean {
+  return manual.of === edit.of && manual.setting === (edit.setting === 'kubelet' ? 'kubernetes' : edit.setting);
 }
 
 /** The nodes that only the stack file has, or only the cluster. */
-function membership({ config, state }: StackAndState): Drift[] {
+function membership({ config, state }: StackAndState): NodeDifference[] {
   const about = { of: 'node', setting: 'node' } as const;
   // The health checks are the last step of a join.
   const isBuilt = (name: string): boolean =>
     recordedOf(state, name) !== undefined && state.ofNode(name).some(({ type }) => type === HEALTH_GATE_TYPE);
   const added = Object.keys(config.nodes).filter((name) => !isBuilt(name));
   return [
-    ...added.map((node) => ({ node, ...about, wanted: 'present', text: 'not built yet' })),
+    ...added.map((node) => ({ node, ...about, wanted: 'present' })),
     ...removedNodes(config, state).map(({ name: node }) => ({
       node,
       ...about,
       found: 'present',
-      text: 'no longer in the stack file',
     })),
   ];
 }

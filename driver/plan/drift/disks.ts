@@ -20,7 +20,7 @@ import { plannedDrive, plannedOptions } from '@prox-ops/operations/vmOptions/vmO
 import { hardwareOf, slotOfEntry } from '../../../config/nodes/placement';
 import type { StackConfig } from '../../../config/schema';
 import { oneLine } from '../machines/shown';
-import { type Drift, driftBy } from './drift';
+import { changeBy, type ManualChange } from './manualChange';
 import type { LiveDisk } from './liveDisks';
 import type { Sides } from './sides';
 import { command, inSequence, onHost } from '@prox-ops/operations/runtime/findings/ways';
@@ -28,7 +28,7 @@ import { wayToKeep } from './ways';
 import { isRecordedAsSafe } from '@prox-ops/operations/dataDisk/custody';
 
 /** What was done to the disks of a node and to their holders. No way out deletes a disk. */
-export function manualDiskChanges(config: StackConfig, sides: Sides): Drift[] {
+export function manualDiskChanges(config: StackConfig, sides: Sides): ManualChange[] {
   // Proxmox renames the disks of a template. The way out of the conversion brings them back.
   if (Number(sides.live.config?.template) === 1) return [];
   const ofVm = [...detachedSystemDisk(sides), ...detachedOwnDisk(sides)];
@@ -80,7 +80,7 @@ function isOwnedByVm({ volume, user }: LiveDisk): boolean {
   return volumeOwnerId(volume) === user.vmId;
 }
 
-function ofDataDisk(sides: Sides, disk: LiveDisk): Drift | undefined {
+function ofDataDisk(sides: Sides, disk: LiveDisk): ManualChange | undefined {
   if (isOwnedByVm(disk)) {
     // The holder cannot make room for the disk while it has the earlier one attached.
     const { config = {} } = disk.holder ?? {};
@@ -93,7 +93,7 @@ function ofDataDisk(sides: Sides, disk: LiveDisk): Drift | undefined {
   return held?.action === 'holder-attach' ? held : (detached(sides, disk.user, disk.volume, disk.attached) ?? held);
 }
 
-function unprotected({ live }: Sides, { user, volume = '', earlier, obstacle }: LiveDisk): Drift {
+function unprotected({ live }: Sides, { user, volume = '', earlier, obstacle }: LiveDisk): ManualChange {
   const { node, vmId, host } = user;
   const about = { node, of: 'disk', setting: keyOf(user), found: volume } as const;
   // One Move Storage cannot put a copy next to its original.
@@ -105,7 +105,7 @@ function unprotected({ live }: Sides, { user, volume = '', earlier, obstacle }: 
     const keep = command('keep the restored data', 'restore-disk', node, '--from', String(vmId));
     const drive = String(live.config?.[about.setting]).replace(/^[^,]*/, earlier);
     const undo = onHost('use the disk from before', host, ['qm', 'set', vmId, `--${about.setting}`, drive]);
-    return driftBy('restore-data-disk', about, message, { keep, undo });
+    return changeBy('restore-data-disk', about, message, { keep, undo });
   }
   const keep: WayOut = obstacle
     ? { text: `It cannot be protected yet. ${obstacle.reason} ${fixIn(obstacle)}` }
@@ -113,7 +113,7 @@ function unprotected({ live }: Sides, { user, volume = '', earlier, obstacle }: 
   const text = isRestored
     ? `To choose between the two with restore-disk instead, shut the VM down and run: ${proxOps('status')}`
     : `To have it on another storage than ${storageOfVolume(volume)}, move it again first.`;
-  return driftBy('move-data-disk', about, message, { keep, undo: { text } });
+  return changeBy('move-data-disk', about, message, { keep, undo: { text } });
 }
 
 /** Without the advice to run the same command again. */
@@ -121,7 +121,7 @@ function fixIn({ next = '' }: NonNullable<LiveDisk['obstacle']>): string {
   return capitalized(next.split('\n')[0] ?? '');
 }
 
-function missing(sides: Sides, disk: LiveDisk): Drift {
+function missing(sides: Sides, disk: LiveDisk): ManualChange {
   const [{ live }, { user, holder, volume = 'none', attached }] = [sides, disk];
   const { node, vmId } = user;
   const isInUse = live.row?.status === 'running' && attached === volume;
@@ -134,7 +134,7 @@ function missing(sides: Sides, disk: LiveDisk): Drift {
   ];
   const about = { node, of: 'disk', setting: keyOf(user), wanted: volume } as const;
   const undo = { text: lines.filter(Boolean).join('\n') };
-  return driftBy('remove-data-disk', about, `The data disk of ${node} (${volume}) no longer exists.`, { undo });
+  return changeBy('remove-data-disk', about, `The data disk of ${node} (${volume}) no longer exists.`, { undo });
 }
 
 /** Only as text, because a script must not give up the data. The new disk gets the name of the lost one. */
@@ -156,11 +156,11 @@ function withEmptyDisk({ wanted, live }: Sides, { user, holder, volume }: LiveDi
   return inSequence(empty, command('give the node a VM with that disk', 'roll', '--replace', user.node)).text;
 }
 
-function ofHolder({ user, holder, owner, obstacle }: LiveDisk, volume: string): Drift | undefined {
+function ofHolder({ user, holder, owner, obstacle }: LiveDisk, volume: string): ManualChange | undefined {
   const { node } = user;
   const [id = 0, name, host] = [holder?.vmid ?? volumeOwnerId(volume), diskHolderName(user), holder?.node ?? user.host];
-  const drift = (action: Parameters<typeof driftBy>[0], what: string, undo: WayOut): Drift =>
-    driftBy(
+  const change = (action: Parameters<typeof changeBy>[0], what: string, undo: WayOut): ManualChange =>
+    changeBy(
       action,
       { node, of: 'disk', setting: name },
       `VM ${id} (${name}), which keeps the data disk of ${node} (${volume}), ${what}.`,
@@ -168,32 +168,32 @@ function ofHolder({ user, holder, owner, obstacle }: LiveDisk, volume: string): 
     );
   const set = (...words: (string | number)[]): (string | number)[] => ['qm', 'set', id, ...words];
   const [tags, rescan] = [holderTags(user, id).join(';'), ['qm', 'disk', 'rescan', '--vmid', id]];
-  if (!holder && !owner) return drift('holder-delete', 'was deleted, but the disk still exists', newHolder(user, id));
+  if (!holder && !owner) return change('holder-delete', 'was deleted, but the disk still exists', newHolder(user, id));
   if (!holder && owner?.node === host && owner.name === name)
-    return drift('holder-retag', 'has lost its tags', onHost('give them back', host, set('--tags', tags)));
+    return change('holder-retag', 'has lost its tags', onHost('give them back', host, set('--tags', tags)));
   if (!holder) {
     const text = obstacle ? fixIn(obstacle) : `Migrate it back to ${host} in Proxmox.`;
-    return drift('holder-migrate', `is now ${owner?.name} on ${owner?.node}`, { text });
+    return change('holder-migrate', `is now ${owner?.name} on ${owner?.node}`, { text });
   }
   const { config } = holder;
   const slot = Object.keys(config).find((key) => ATTACHED.test(key) && fileIn(config[key]) === volume);
   if (slot !== undefined) {
     const detach = [['qm', 'stop', id], set('--protection', 0), set('--delete', slot), set('--protection', 1)];
     const what = 'has that disk attached, and two running VMs would destroy its file system';
-    return drift('holder-attach', what, onHost('detach the disk, which keeps its data', host, ...detach));
+    return change('holder-attach', what, onHost('detach the disk, which keeps its data', host, ...detach));
   }
   // A rescan finds only volumes with the VM's own id.
   if (config['unused0'] === undefined && id !== volumeOwnerId(volume))
-    return drift(
+    return change(
       'holder-delete',
       'is only a copy of the VM that owned it',
       onHost('remove its tags', host, set('--delete', 'tags')),
     );
   if (config['unused0'] === undefined)
-    return drift('holder-delete', 'no longer lists that disk', onHost('let it find the disk', host, rescan));
+    return change('holder-delete', 'no longer lists that disk', onHost('let it find the disk', host, rescan));
   if (config.protection === 1) return undefined;
   const what = 'is no longer protected, so it can be deleted with that disk';
-  return drift('holder-unprotect', what, onHost('protect it', host, set('--protection', 1)));
+  return change('holder-unprotect', what, onHost('protect it', host, set('--protection', 1)));
 }
 
 function detached(
@@ -201,7 +201,7 @@ function detached(
   user: Omit<LiveDisk['user'], 'cluster'>,
   volume: string,
   attached?: string,
-): Drift | undefined {
+): ManualChange | undefined {
   if (!sides.live.config || attached === volume) return undefined;
   const { node, vmId, host } = user;
   const key = keyOf(user);
@@ -220,7 +220,7 @@ function detached(
     ? { text: `Drain ${node}, so that Proxmox CSI frees ${key}. Then this shows the next step: ${proxOps('status')}` }
     : inSequence(attach, ...reboot);
   const message = `${node} lacks its data, because VM ${vmId} has ${attached ?? 'no disk'} as ${key} instead of its data disk ${volume}.`;
-  return driftBy('detach-data-disk', { node, of: 'disk', setting: key, found: attached, wanted: volume }, message, {
+  return changeBy('detach-data-disk', { node, of: 'disk', setting: key, found: attached, wanted: volume }, message, {
     undo,
   });
 }
@@ -234,7 +234,7 @@ export function ownUnused({ recorded, live: { config = {} } }: Sides): [key: str
 }
 
 /** With several unused disks, only the owner knows which one it is. */
-function detachedSystemDisk(sides: Sides): Drift[] {
+function detachedSystemDisk(sides: Sides): ManualChange[] {
   const { wanted, recorded, live } = sides;
   const slot = plannedOptions(recorded.vm ?? {})[SYSTEM_DISK]?.['interface'];
   const [unused, ...others] = ownUnused(sides);
@@ -251,11 +251,11 @@ function detachedSystemDisk(sides: Sides): Drift[] {
   ];
   const message = `${wanted.name} cannot boot, because its system disk ${volume} was detached from VM ${vmid}.`;
   const about = { node: wanted.name, of: 'disk', setting: SYSTEM_DISK, wanted: volume } as const;
-  return [driftBy('detach-system-disk', about, message, { undo: onHost('attach it', host, attach) })];
+  return [changeBy('detach-system-disk', about, message, { undo: onHost('attach it', host, attach) })];
 }
 
 /** The same for a data disk that has no holder yet. Its VM lists it as unused. */
-function detachedOwnDisk(sides: Sides): Drift[] {
+function detachedOwnDisk(sides: Sides): ManualChange[] {
   const { wanted, recorded, live } = sides;
   const planned = plannedOptions(recorded.vm ?? {});
   const isMissing = (key: string | undefined): boolean => key !== undefined && live.config?.[key] === undefined;
@@ -267,7 +267,7 @@ function detachedOwnDisk(sides: Sides): Drift[] {
   return [detached(sides, user, unused[1]) ?? []].flat();
 }
 
-function unusedDisks(sides: Sides): Drift[] {
+function unusedDisks(sides: Sides): ManualChange[] {
   const { wanted, live } = sides;
   const { row, spare } = live;
   // The next one would need the same slot.
@@ -282,12 +282,12 @@ function unusedDisks(sides: Sides): Drift[] {
   };
   const message = `${wanted.name} cannot be replaced, because its VM has the unused disk ${volume}, whose data the next VM would lack.`;
   return [
-    driftBy('unused-disk', { node: wanted.name, of: 'disk', setting: key, found: volume }, message, { keep, undo }),
+    changeBy('unused-disk', { node: wanted.name, of: 'disk', setting: key, found: volume }, message, { keep, undo }),
   ];
 }
 
 /** No run shrinks a data disk. But the stack file is wrong, and a lost disk would return too small. */
-function grownDisks(config: StackConfig, { wanted: { name: node, dataDisks }, live }: Sides): Drift[] {
+function grownDisks(config: StackConfig, { wanted: { name: node, dataDisks }, live }: Sides): ManualChange[] {
   const sizeOf = (slot: number): number => Math.ceil(sizeIn(live.config?.[keyOf({ slot })]) ?? 0);
   const grown = dataDisks.filter(
     ({ slot, size }) => sizeOf(slot) > size && !isCsiVolume(live.config?.[keyOf({ slot })], live.row?.vmid ?? 0),
@@ -314,6 +314,6 @@ function grownDisks(config: StackConfig, { wanted: { name: node, dataDisks }, li
       wanted: String(size),
     } as const;
     const message = `The data disk ${about.setting} of ${node} has ${about.found} GiB, but the stack file has ${size}. If the disk is ever lost, the new one would be too small.`;
-    return driftBy('resize-data-disk', about, message, ways);
+    return changeBy('resize-data-disk', about, message, ways);
   });
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
@@ -14,17 +15,20 @@ import { isSetByProxOps } from '../machines/configuration';
 import { settingChanges } from '../machines/settings';
 import { nextVm } from '../../../config/machines/vmHardware';
 import { currentSchematicId } from '../../engine/state/schematics';
-import { type Drift, driftOf } from './drift';
 import { awaitingRestart, liveSchematic, type Sides } from './sides';
 
 type Known = { config: StackConfig; state: Pick<StackState, 'ofNode' | 'resources'> };
 
 /** The edits of the stack file that have not reached a node. @param next its machine configuration, with its current release. */
-export function editsOf(known: Known, sides: Sides, next: string | undefined): Drift[] {
+export function editsOf(known: Known, sides: Sides, next: string | undefined): NodeDifference[] {
   const { wanted, recorded, live } = sides;
   const node = wanted.name;
-  const edit = (of: Drift['of'], setting: string, [was, want, has]: (string | undefined)[]): Drift[] =>
-    was === want && (has ?? want) === want ? [] : [driftOf({ node, of, setting }, has ?? was, want)];
+  const edit = (
+    of: NodeDifference['of'],
+    setting: string,
+    [was, want, has]: (string | undefined)[],
+  ): NodeDifference[] =>
+    was === want && (has ?? want) === want ? [] : [{ node, of, setting, found: has ?? was, wanted: want }];
   const { host, home = host, address, vmId } = recorded.node;
   const taints = wanted.role === 'worker' ? taintsOf(wanted.taints) : [];
   const found = [
@@ -42,60 +46,72 @@ export function editsOf(known: Known, sides: Sides, next: string | undefined): D
   // Both slots may have the same release.
   const isOtherTemplate = template !== undefined && template !== wanted.templateVmId;
   if (found.length > 0 || !isOtherTemplate || noDiskFor(known.config, node)) return found;
-  return [driftOf({ node, of: 'release', setting: 'slot' }, wanted.slot, wanted.slot)];
+  return [{ node, of: 'release', setting: 'slot', found: wanted.slot, wanted: wanted.slot }];
 }
 
 /** For a difference whose values are long, or may be secret. */
-function other(node: string, of: Drift['of'], setting: string): Drift {
-  return { node, of, setting, text: `other ${setting}` };
+function other(node: string, of: NodeDifference['of'], setting: string): NodeDifference {
+  return { node, of, setting, hidesValues: true };
 }
 
-function imageEdits({ config, state }: Known, { wanted, recorded, live }: Sides): Drift[] {
+function imageEdits({ config, state }: Known, { wanted, recorded, live }: Sides): NodeDifference[] {
   const { name: node, installer, variant } = wanted;
   const has = liveSchematic(live) ?? recorded.release.schematic;
   if (installer !== undefined || isOwnInstaller(has))
     return has === installer
       ? []
-      : [driftOf({ node, of: 'image', setting: 'image' }, has, installer ?? 'that of the factory')];
+      : [{ node, of: 'image', setting: 'image', found: has, wanted: installer ?? 'that of the factory' }];
   const id = currentSchematicId(config, state, variant);
   if (id === undefined) return [other(node, 'image', 'extensions or kernel arguments')];
   if (has === id && recorded.release.schematic === id) return [];
-  return [driftOf({ node, of: 'image', setting: 'schematic' }, has.slice(0, 12), id.slice(0, 12))];
+  return [{ node, of: 'image', setting: 'schematic', found: has.slice(0, 12), wanted: id.slice(0, 12) }];
 }
 
-function hardwareEdits({ config, state }: Known, { wanted, recorded: { vm }, live }: Sides): Drift[] {
+function hardwareEdits({ config, state }: Known, { wanted, recorded: { vm }, live }: Sides): NodeDifference[] {
   if (!vm) return [];
   const about = { node: wanted.name, of: 'hardware' } as const;
   const kept = (wanted.keeps ?? []).map(topProperty).map((key) => [key, vm[key]] as const);
   const next: Record<string, unknown> = { ...nextVm(config, wanted), poolId: wanted.pool, ...Object.fromEntries(kept) };
   const options = plannedOptions(next);
   const left = live.options && vmDifferences(live.options, options).map(({ setting }) => setting);
-  const waiting = awaitingRestart(live, next).map(({ setting, live: has, next: want }): Drift => {
-    const drift = driftOf({ ...about, setting }, has, want);
-    return { ...drift, text: `${drift.text}, which waits for a restart` };
-  });
+  const waiting = awaitingRestart(live, next).map(({ setting, live: has, next: want }): NodeDifference => ({
+    ...about,
+    setting,
+    found: has,
+    wanted: want,
+    awaits: 'restart',
+  }));
   const edited = vmDifferences(plannedOptions(vm), options)
     .filter(({ setting }) => !waiting.some((one) => one.setting === setting))
     // The name follows the node, and the notes and the backup flag follow other keys.
     .filter(({ setting }) => !/^(name|description|\w+\d\.backup)$/.test(setting))
     // A data disk that its VM still owns, as after `adopt`, gets its serial number only with the next VM.
     .filter(({ setting, live: was }) => was !== undefined || !/^(scsi|virtio|sata)\d+\.serial$/.test(setting))
-    .map(({ setting, live: was, next: want }) =>
-      driftOf({ ...about, setting }, left?.includes(setting) === false ? want : was, want),
-    );
+    .map(({ setting, live: was, next: want }) => ({
+      ...about,
+      setting,
+      found: left?.includes(setting) === false ? want : was,
+      wanted: want,
+    }));
   const pools = [vm['poolId'] || undefined, next['poolId'] || undefined] as (string | undefined)[];
-  const grown = resizedDataDisks(state, wanted).map(({ setting, live: was, next: want }) =>
-    driftOf({ ...about, setting }, was, want),
-  );
+  const grown = resizedDataDisks(state, wanted).map(({ setting, live: was, next: want }) => ({
+    ...about,
+    setting,
+    found: was,
+    wanted: want,
+  }));
   return [
     ...edited,
     ...waiting,
     ...grown,
-    ...(pools[0] === pools[1] ? [] : [driftOf({ ...about, setting: 'pool' }, ...pools)]),
+    ...(pools[0] === pools[1] ? [] : [{ ...about, setting: 'pool', found: pools[0], wanted: pools[1] }]),
   ];
 }
 
-function configurationEdits({ wanted, recorded: { configuration }, live }: Sides, next: string | undefined): Drift[] {
+function configurationEdits(
+  { wanted, recorded: { configuration }, live }: Sides,
+  next: string | undefined,
+): NodeDifference[] {
   if (configuration === undefined || next === undefined) return [];
   const changes = settingChanges(documentsOf(configuration), documentsOf(next));
   // An update of Kubernetes that was begun and reverted has left other images.
@@ -103,8 +119,8 @@ function configurationEdits({ wanted, recorded: { configuration }, live }: Sides
   if (edited.length === 0) return [];
   const left = live.configuration && settingChanges(documentsOf(live.configuration), documentsOf(next));
   return edited.map(({ name }) => {
-    const drift = other(wanted.name, 'configuration', name);
+    const edit = other(wanted.name, 'configuration', name);
     const isThere = left && !left.some((one) => one.name.startsWith(name) || name.startsWith(one.name));
-    return isThere ? { ...drift, text: `${name} is not recorded yet` } : drift;
+    return isThere ? { ...edit, awaits: 'record' } : edit;
   });
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import { riskyChanges, type SettingChange, takesEffect } from '@prox-ops/operations/methods/settings/differences';
 import { isPermanent } from '@prox-ops/operations/methods/settings/permanent';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
@@ -19,7 +20,6 @@ import { CONFIGURATION_TYPE, VM_TYPE } from '../../engine/state/state';
 import { type PlannedNode, releaseInPreview } from '../rollPlan';
 import { SIZES } from './manualChanges';
 import { awaitsProtection } from './disks';
-import type { Drift } from './drift';
 import { awaitingRestart, liveSchematic, type Sides } from './sides';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { propertyWith, SYSTEM_DISK } from '@prox-ops/operations/vmOptions/optionTable';
@@ -33,7 +33,7 @@ import { changeOfHost } from '@prox-ops/operations/dataDisk/fate';
 export interface FollowedMachine {
   sides: Sides;
   /** Its manual changes that `rollout.acceptMissing` lets go. */
-  undone: Drift[];
+  undone: NodeDifference[];
   /** Its resources in the preview. */
   resources: ResourceChange[];
   /** The machine configuration that it would get with its current release, if the machine has another one than the state. */

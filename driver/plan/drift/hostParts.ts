@@ -11,7 +11,7 @@ import type { WayOut } from '@prox-ops/operations/runtime/findings/finding';
 import { optionFamily } from '@prox-ops/operations/vmOptions/optionTable';
 import { type StackState, VM_TYPE } from '../../engine/state/state';
 import type { ActionId } from './actions';
-import { type Drift, driftBy } from './drift';
+import { changeBy, type ManualChange } from './manualChange';
 import type { Sides } from './sides';
 import { command, onHost, person } from '@prox-ops/operations/runtime/findings/ways';
 import { sentence } from '@prox-ops/operations/runtime/words';
@@ -31,7 +31,7 @@ export async function manualHostPartChanges(
   state: Pick<StackState, 'resources'>,
   site: ProxmoxSite,
   all: Sides[],
-): Promise<Drift[]> {
+): Promise<ManualChange[]> {
   const storages = await readStorageEntries(proxmox.writer).catch(ignoreProxmoxError);
   if (!storages) return [];
   const nodes = all.filter(({ isOut, recorded }) => !isOut && !recorded.node.metal);
@@ -53,20 +53,23 @@ export async function manualHostPartChanges(
   ];
 }
 
-function ofStorages({ wanted: { name: node }, live: { row, config = {} } }: Sides, entries: StorageEntry[]): Drift[] {
+function ofStorages(
+  { wanted: { name: node }, live: { row, config = {} } }: Sides,
+  entries: StorageEntry[],
+): ManualChange[] {
   if (!row) return [];
   const volumes = Object.keys(config).flatMap((key) => (ATTACHED.test(key) ? (fileIn(config[key]) ?? []) : []));
   const used = new Set(volumes.filter((volume) => /[:/]vm-\d+-/.test(volume)).map(storageOfVolume));
   return [...used].flatMap((storage) => {
-    const drift = (action: ActionId, what: string, undo: WayOut): Drift => {
+    const change = (action: ActionId, what: string, undo: WayOut): ManualChange => {
       const message = `The VM of ${node} cannot start again, because its storage ${storage} ${what}.`;
-      return driftBy(action, { node, of: 'site', setting: `storage ${storage}` }, message, { undo });
+      return changeBy(action, { node, of: 'site', setting: `storage ${storage}` }, message, { undo });
     };
-    const undone = (what: string, ...words: string[]): Drift =>
-      drift('storage-disable', what, onHost('undo that', row.node, ['pvesm', 'set', storage, ...words]));
+    const undone = (what: string, ...words: string[]): ManualChange =>
+      change('storage-disable', what, onHost('undo that', row.node, ['pvesm', 'set', storage, ...words]));
     const entry = entries.find((one) => one.storage === storage);
     const add = 'Add it again with the same name (Datacenter, Storage). Its disks were not deleted.';
-    if (!entry) return drift('storage-remove', 'was removed, or the API token may not see it', { text: add });
+    if (!entry) return change('storage-remove', 'was removed, or the API token may not see it', { text: add });
     const { disable, content = 'images', nodes = row.node } = entry;
     if (disable === 1) return undone('is disabled', '--disable', '0');
     if (!nodes.split(',').includes(row.node))
@@ -78,7 +81,7 @@ function ofStorages({ wanted: { name: node }, live: { row, config = {} } }: Side
 
 const OF_DEVICES: Record<string, ActionId> = { 'bridge-missing': 'bridge-remove', 'mapping-missing': 'mapping-remove' };
 
-function ofDevices({ wanted: { name: node }, live: { row, options = {} } }: Sides, site: ProxmoxSite): Drift[] {
+function ofDevices({ wanted: { name: node }, live: { row, options = {} } }: Sides, site: ProxmoxSite): ManualChange[] {
   if (!row) return [];
   const named = (kind: string, part: string): string[] =>
     Object.entries(options).flatMap(([option, parts]) => (optionFamily(option) === kind ? (parts[part] ?? []) : []));
@@ -94,7 +97,7 @@ function ofDevices({ wanted: { name: node }, live: { row, options = {} } }: Side
     const { code = '', object: setting, next: undo } = finding;
     const message = `The VM of ${node} cannot start again, because ${row.node} lacks the ${setting.replace(/ on \S+$/, '')}.`;
     const action = OF_DEVICES[code];
-    return action && undo ? driftBy(action, { node, of: 'site', setting }, message, { undo }) : [];
+    return action && undo ? changeBy(action, { node, of: 'site', setting }, message, { undo }) : [];
   });
 }
 
@@ -108,7 +111,7 @@ async function unrecognized(
   node: string,
   { vmId, name, host }: { vmId: number; name: string; host: string },
   owner: string,
-): Promise<Drift[]> {
+): Promise<ManualChange[]> {
   const isListed = guests.some((guest) => guest.vmid === vmId && guest.host === host);
   if (!isListed || !hosts.some((one) => one.name === host && one.online)) return [];
   const config = await readConfig(proxmox.writer, { vmId, host });
@@ -116,14 +119,14 @@ async function unrecognized(
   if (byTag === 'ours' && config.name !== name && looksLikeOurs({ kind: 'template', vmId }, config)) {
     const renamed = `The template ${vmId} (${name}) was renamed to ${config.name}, so the upgrade that replaces it will be blocked.`;
     const undo = onHost('give it its name back', host, ['qm', 'set', vmId, '--name', name]);
-    return [driftBy('template-rename', { node, of: 'site', setting: `template ${vmId}` }, renamed, { undo })];
+    return [changeBy('template-rename', { node, of: 'site', setting: `template ${vmId}` }, renamed, { undo })];
   }
   const isUntagged = ['none', 'copy'].includes(byTag);
   if (!isUntagged || !looksLikeOurs({ kind: 'template', vmId, name }, config)) return [];
   const message = `The template ${vmId} (${name}) has lost its ownership tag, so the upgrade that replaces it will be blocked.`;
   const { text } = settingOwnershipTag('give it that tag back', host, vmId, config.tags, owner);
   const undo = person(`Make sure that no other stack has made this template.\n${text}`);
-  return [driftBy('options', { node, of: 'site', setting: `template ${vmId}` }, message, { undo })];
+  return [changeBy('options', { node, of: 'site', setting: `template ${vmId}` }, message, { undo })];
 }
 
 async function ofTemplate(
@@ -131,38 +134,38 @@ async function ofTemplate(
   { guests, hosts }: ProxmoxSite,
   node: string,
   template: { vmId: number; name: string; host: string },
-): Promise<Drift[]> {
+): Promise<ManualChange[]> {
   const { vmId, name, host } = template;
-  const drift = (action: ActionId, what: string, undo: WayOut): Drift[] => {
+  const change = (action: ActionId, what: string, undo: WayOut): ManualChange[] => {
     const message = `The nodes on ${host} cannot get a new VM, because their template ${vmId} (${name}) ${what}.`;
-    return [driftBy(action, { node, of: 'site', setting: `template ${vmId}` }, message, { undo })];
+    return [changeBy(action, { node, of: 'site', setting: `template ${vmId}` }, message, { undo })];
   };
   const guest = guests.find(({ vmid }) => vmid === vmId);
   const isOnline = (one: string): boolean => hosts.some((known) => known.name === one && known.online);
   if (!isOnline(host) || !isOnline(guest?.host ?? host)) return [];
   const create = command('create it again', 'roll');
-  if (!guest) return drift('template-delete', 'was deleted', create);
+  if (!guest) return change('template-delete', 'was deleted', create);
   if (!looksLikeOurs({ kind: 'template', vmId, name }, guest)) {
     const config = await readConfig(proxmox.writer, { ...guest, vmId });
     if (looksLikeOurs({ kind: 'template', vmId, name, isHalfMade: true }, config))
-      return drift('template-delete', 'is incomplete', create);
+      return change('template-delete', 'is incomplete', create);
     const isOurs = guest.template && tagsIn(config.tags).includes('prox-ops');
     if (!isOurs)
-      return drift('template-delete', 'was deleted, and another guest has its id', {
+      return change('template-delete', 'was deleted, and another guest has its id', {
         text: sentence(OTHER_TEMPLATE_IDS),
       });
     const rename = onHost('give it its name back', guest.host, ['qm', 'set', vmId, '--name', name]);
-    return drift('template-rename', `was renamed to ${guest.name}`, rename);
+    return change('template-rename', `was renamed to ${guest.name}`, rename);
   }
   if (guest.host !== host) {
     const back = onHost('migrate it back', guest.host, ['qm', 'migrate', vmId, host]);
-    return drift('template-migrate', `was migrated to ${guest.host}`, back);
+    return change('template-migrate', `was migrated to ${guest.host}`, back);
   }
   if (await lacksDisk(proxmox.writer, template))
-    return drift('template-disk', 'has lost its disk', templateRemoval(template));
+    return change('template-disk', 'has lost its disk', templateRemoval(template));
   const unused = Object.keys(await readConfig(proxmox.writer, template)).filter((key) => /^unused\d+$/.test(key));
   return unused.map((key) =>
-    driftBy(
+    changeBy(
       'template-unused-disk',
       { node, of: 'site', setting: `template ${vmId}` },
       `The template ${vmId} (${name}) cannot be replaced or deleted, because its disk ${key} may hold data.`,

@@ -1,5 +1,6 @@
+import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import { settingSubject } from '@prox-ops/operations/preflight/rules/proxmox/lostSettings';
-import type { Finding, Ways } from '@prox-ops/operations/runtime/findings/finding';
+import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { subjectOn } from '@prox-ops/operations/workloads/accepted';
 import { changesSettings, isDrained, keepsVm } from '../../../config/planner/change';
 import { type Difference, differencesOfKind } from '../../../config/planner/differences';
@@ -9,8 +10,8 @@ import { replacesVm } from '@prox-ops/operations/preflight/action';
 import { ACTIONS } from './actions';
 import { SIZES } from './manualChanges';
 import type { Comparison } from './compare';
-import { type Drift, isManualChange } from './drift';
-import { manualChangeFinding } from './findings';
+import { changeBy, type ManualChange, valuesText } from './manualChange';
+import { isAboutTag } from './tags';
 import { firstOn } from './ways';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 import { topProperty } from '../../../config/planner/vmProperties';
@@ -19,10 +20,11 @@ import { CONFIGURATION_TYPE, VM_TYPE } from '../../engine/state/state';
 import { unanswered } from '../unanswered';
 import { planKeepsDisk } from '@prox-ops/operations/preflight/rules/storage/plannedFate';
 
-type Compared = Pick<Comparison, 'drifts' | 'sides' | 'unread'> & Partial<Pick<Comparison, 'causes' | 'unmanaged'>>;
+type Compared = Pick<Comparison, 'manualChanges' | 'sides' | 'unread'> &
+  Partial<Pick<Comparison, 'causes' | 'unmanaged'>>;
 
 /** Whether the user has asked a rollout to undo this manual change. */
-export function isAcceptedLoss({ rollout }: StackConfig, { node, of, setting }: Drift): boolean {
+export function isAcceptedLoss({ rollout }: StackConfig, { node, of, setting }: NodeDifference): boolean {
   const isPossible = ['release', 'image', 'configuration', 'hardware'].includes(of);
   return isPossible && (rollout.acceptMissing ?? []).includes(subjectOn(node, settingSubject(setting)));
 }
@@ -38,23 +40,22 @@ export function findingsOfPlan(
   changes: PlannedNode[],
   updated: ResourceChange[],
 ): Finding[] {
-  const { drifts, unmanaged = [], sides } = machines;
-  const manualChanges = [...drifts, ...unmanaged].filter(isManualChange).flatMap((drift) => {
-    const { node, of } = drift;
+  const { unmanaged = [], sides } = machines;
+  const manualChanges = [...machines.manualChanges, ...unmanaged].flatMap((manual): Finding | [] => {
+    const { node, of } = manual.difference;
     const own = changes.filter(({ name }) => name === node);
-    if (isAcceptedLoss(config, drift) && own.length > 0) return [];
+    const isAccepted = isAcceptedLoss(config, manual.difference);
+    if (isAccepted && own.length > 0) return [];
     const host = own.find(replacesVm)?.vmHost;
     const isLeft = host !== undefined && host !== sides.get(node)?.wanted.host;
-    if (drift.action === 'move-data-disk' && isLeft) return beforeOtherHost(drift, host);
-    if (isProtectedBy(own, drift)) return [];
+    if (manual.action === 'move-data-disk' && isLeft) return beforeOtherHost(manual, host);
+    if (isProtectedBy(own, manual)) return [];
     // The gates decide about a node that is down. If it gets a new VM, that is the way out.
-    if (of === 'power') return own.every(keepsVm) ? manualChangeFinding(drift) : [];
+    if (of === 'power') return own.every(keepsVm) ? manual : [];
     if (of === 'release' && own.some(({ action }) => action === 'roll back')) return [];
-    const isInTheWay =
-      blocksDeletion(own, drift) ||
-      wouldUndo(own, drift) ||
-      (!isAcceptedLoss(config, drift) && overwrites(updated, drift));
-    return isInTheWay || !unmanaged.includes(drift) ? manualChangeFinding(drift, isInTheWay) : [];
+    if (blocksDeletion(own, manual) || wouldUndo(own, manual.difference)) return blocking(manual);
+    if (!isAccepted && overwrites(updated, manual.difference)) return blocking(manual);
+    return unmanaged.includes(manual) ? [] : manual;
   });
   return [
     ...manualChanges,
@@ -65,8 +66,16 @@ export function findingsOfPlan(
   ];
 }
 
+/** A message that only names two values does not say why they block. */
+function blocking(manual: ManualChange): Finding {
+  const { difference, cause } = manual;
+  const namesValues = ['release', 'hardware'].includes(difference.of) && !isAboutTag(difference) && !cause;
+  const undone = `The rollout would undo a change that was made outside of prox-ops: ${valuesText(difference)}.`;
+  return { ...manual, severity: 'blocker', message: namesValues ? undone : manual.message };
+}
+
 /** The row of the action decides. A node that leaves its data disk behind needs nothing of that disk. */
-function blocksDeletion(changes: PlannedNode[], { action, of }: Drift): boolean {
+function blocksDeletion(changes: PlannedNode[], { action, difference: { of } }: ManualChange): boolean {
   // Either machine may get the requests for the node.
   if (action === 'clone-start') return changes.length > 0;
   const [replacement] = changes.filter(replacesVm);
@@ -79,18 +88,15 @@ function blocksDeletion(changes: PlannedNode[], { action, of }: Drift): boolean 
 }
 
 /** A restart and a replacement give a data disk back to its holder. */
-function isProtectedBy(changes: PlannedNode[], { action, ways }: Drift): boolean {
+function isProtectedBy(changes: PlannedNode[], { action, ways }: ManualChange): boolean {
   const stops = changes.some((one) => one.action === 'restart' || replacesVm(one));
-  return action === 'move-data-disk' && stops && ways?.keep?.command !== undefined;
+  return action === 'move-data-disk' && stops && ways.keep?.command !== undefined;
 }
 
 /** A VM on another host finds a data disk only through its holder. */
-function beforeOtherHost(drift: Drift & { ways: Ways }, host: string): Finding {
-  const message = `${drift.node} cannot get a VM on another host yet, which would have an empty data disk. ${drift.message}`;
-  return manualChangeFinding(
-    { ...drift, message, ways: { undo: firstOn(drift.node, host, 'protect the disk') } },
-    true,
-  );
+function beforeOtherHost({ node, difference, message: moved }: ManualChange, host: string): Finding {
+  const message = `${node} cannot get a VM on another host yet, which would have an empty data disk. ${moved}`;
+  return blocking(changeBy('move-data-disk', difference, message, { undo: firstOn(node, host, 'protect the disk') }));
 }
 
 function isTouchedMachine(change: ResourceChange): boolean {
@@ -115,7 +121,7 @@ function unreadFindings(
 }
 
 /** The provider sends a property as a whole: all tags for a new one, or the cores with the type of the CPU. */
-function overwrites(updated: ResourceChange[], { node, of, setting }: Drift): boolean {
+function overwrites(updated: ResourceChange[], { node, of, setting }: NodeDifference): boolean {
   // Even for a new label, the machine gets its whole configuration, which names the images of Kubernetes.
   if (of === 'release' && setting === 'kubernetes')
     return updated.some((one) => one.node === node && one.type === CONFIGURATION_TYPE && isTouched(one));
@@ -124,7 +130,7 @@ function overwrites(updated: ResourceChange[], { node, of, setting }: Drift): bo
 }
 
 /** The comparison with a node's next machine finds the other losses. @param changes of its node. */
-function wouldUndo(changes: PlannedNode[], { of, setting }: Drift): boolean {
+function wouldUndo(changes: PlannedNode[], { of, setting }: NodeDifference): boolean {
   const differences = changes.flatMap((change) => change.differences);
   const has = (...kinds: Difference['kind'][]): boolean => differences.some(({ kind }) => kinds.includes(kind));
   if (of === 'hardware')

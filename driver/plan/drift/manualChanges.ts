@@ -1,6 +1,7 @@
+import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import { ZONE } from '@prox-ops/operations/clients/topology';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
-import type { WayOut } from '@prox-ops/operations/runtime/findings/finding';
+import type { WayOut, Ways } from '@prox-ops/operations/runtime/findings/finding';
 import { subjectOn } from '@prox-ops/operations/workloads/accepted';
 import { settingSubject } from '@prox-ops/operations/preflight/rules/proxmox/lostSettings';
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
@@ -17,7 +18,7 @@ import { compareVm } from '../machines/vm';
 import { actionFor } from './actions';
 import { manualClones } from './clones';
 import { wayToDetach, manualDiskChanges } from './disks';
-import { type Drift, driftOf, FIRST_MAC, isManualChange } from './drift';
+import { changeBy, FIRST_MAC, type ManualChange, manualChange } from './manualChange';
 import { type ObservedNode, liveSchematic, type Sides } from './sides';
 import { manualVmChanges } from './vmState';
 import { command, onHost } from '@prox-ops/operations/runtime/findings/ways';
@@ -52,7 +53,7 @@ export function hasOtherImage({ live, recorded }: Sides): boolean {
   return (liveSchematic(live) ?? recorded.release.schematic) !== recorded.release.schematic;
 }
 
-export function findManualChanges(sources: ManualChangeSources, sides: Sides): Drift[] {
+export function findManualChanges(sources: ManualChangeSources, sides: Sides): ManualChange[] {
   if (sides.isOut) return [];
   const { name: node } = sides.wanted;
   const settings = manualSettingChanges(sources, sides);
@@ -63,9 +64,10 @@ export function findManualChanges(sources: ManualChangeSources, sides: Sides): D
     ...manualImageChanges(sources, sides),
     ...settings
       .filter((change) => !isSetByProxOps(change))
-      .map((change) => byDifference(node, 'configuration', differenceOf(node, change, sources.encrypted))),
+      .map((change) => differenceOf(node, change, sources.encrypted))
+      .map((one) => manualChange(measured(node, 'configuration', one), waysOf(node, one))),
     ...manualHostChanges(sources, sides),
-    ...manualHardwareChanges(sources, sides).filter(({ setting }) => !ofDisks.some((one) => one.setting === setting)),
+    ...manualHardwareChanges(sources, sides).filter(({ object }) => !ofDisks.some((one) => one.object === object)),
     ...manualClones(sides),
     ...manualVmChanges(sides),
     ...ofDisks,
@@ -73,10 +75,8 @@ export function findManualChanges(sources: ManualChangeSources, sides: Sides): D
 }
 
 /** Whether the stack file says that its owner manages this option of the VM in Proxmox. */
-export function isUnmanaged({ nodes }: StackConfig, drift: Drift): boolean {
-  return (
-    drift.of === 'hardware' && isManualChange(drift) && nodes[drift.node]?.unmanaged?.includes(drift.setting) === true
-  );
+export function isUnmanaged({ nodes }: StackConfig, { difference: { node, of, setting } }: ManualChange): boolean {
+  return of === 'hardware' && nodes[node]?.unmanaged?.includes(setting) === true;
 }
 
 function undoing(node: string, settings: string[], needsNewVm = false): WayOut {
@@ -91,7 +91,7 @@ function manualReleaseChanges(
   sides: Sides,
   part: keyof Release,
   has: string | undefined,
-): Drift[] {
+): ManualChange[] {
   const { name: node, release, metal } = sides.wanted;
   const [was, want] = [sides.recorded.release[part], release[part]];
   if (has === undefined || !semver.valid(has) || has === was || has === want) return [];
@@ -104,7 +104,7 @@ function manualReleaseChanges(
     [part]: has,
   };
   const ways = { keep: keepingRelease(sources, node, runs), undo: undoing(node, [part], needsNewVm) };
-  return [{ ...driftOf({ node, of: 'release', setting: part }, has, want), ways }];
+  return [manualChange({ node, of: 'release', setting: part, found: has, wanted: want }, ways)];
 }
 
 function keepingRelease({ config, others }: ManualChangeSources, node: string, runs: Release): WayOut {
@@ -122,14 +122,14 @@ function keepingRelease({ config, others }: ManualChangeSources, node: string, r
   return wayToKeep(`set ${texts.join(' and ')}`, edits);
 }
 
-function manualImageChanges({ ofImage }: ManualChangeSources, sides: Sides): Drift[] {
+function manualImageChanges({ ofImage }: ManualChangeSources, sides: Sides): ManualChange[] {
   const { name: node } = sides.wanted;
   if (!ofImage) return [];
   const [has, was] = [liveSchematic(sides.live), sides.recorded.release.schematic].map((id) => id?.slice(0, 12));
   const how = ofImage.flatMap(({ toKeep }) => toKeep ?? []).join(', and ');
   const keep = wayToKeep(how || `describe that image in talos.extensions.${sides.wanted.variant}`);
   const undo = undoing(node, ['schematic', ...ofImage.map(({ setting }) => setting)]);
-  return [{ ...driftOf({ node, of: 'image', setting: 'schematic' }, has, was), ways: { keep, undo } }];
+  return [manualChange({ node, of: 'image', setting: 'schematic', found: has, wanted: was }, { keep, undo })];
 }
 
 function changedSettings(
@@ -162,16 +162,19 @@ function kubernetesIn(changes: ValueChange[]): string | undefined {
   return images.flatMap(({ live }) => (typeof live === 'string' ? live.split(':').slice(-1) : []))[0];
 }
 
-function byDifference(node: string, of: Drift['of'], difference: OptionDifference): Drift {
-  const { setting, live, next, toKeep, edit, furtherEdits = [] } = difference;
-  const keep = toKeep !== undefined && { keep: wayToKeep(toKeep, edit && [edit, ...furtherEdits]) };
-  return {
-    ...driftOf({ node, of, setting }, live, next),
-    ways: { ...keep, undo: undoing(node, [setting]) },
-  };
+function measured(node: string, of: NodeDifference['of'], { setting, live, next }: OptionDifference): NodeDifference {
+  return { node, of, setting, found: live, wanted: next };
 }
 
-function manualHostChanges({ config }: ManualChangeSources, { wanted, recorded, live: { row } }: Sides): Drift[] {
+function waysOf(node: string, { setting, toKeep, edit, furtherEdits = [] }: OptionDifference): Ways {
+  const undo = undoing(node, [setting]);
+  return toKeep === undefined ? { undo } : { keep: wayToKeep(toKeep, edit && [edit, ...furtherEdits]), undo };
+}
+
+function manualHostChanges(
+  { config }: ManualChangeSources,
+  { wanted, recorded, live: { row } }: Sides,
+): ManualChange[] {
   const { name: node, host } = wanted;
   if (!row || row.node === host || (recorded.node.home ?? recorded.node.host) !== host) return [];
   const isListed = config.proxmox.hosts.some(({ name }) => name === row.node);
@@ -184,26 +187,21 @@ function manualHostChanges({ config }: ManualChangeSources, { wanted, recorded, 
     command: migrate,
     host: row.node,
   };
-  const hasOldZone = wanted.labels[ZONE] === host && {
-    message: `The VM of ${node} was migrated from ${host} to ${row.node}. Kubernetes still has ${host} as its zone, and a new VM would be created there.`,
-  };
+  const difference = { node, of: 'host', setting: 'host', found: row.node, wanted: host } as const;
+  const migrated = `The VM of ${node} was migrated from ${host} to ${row.node}`;
   const [neighbour] =
     Object.entries(config.nodes).find(
       ([name, other]) => name !== node && other.role === 'controlplane' && other.host === row.node,
     ) ?? [];
-  const endangersEtcd = wanted.role === 'controlplane' &&
-    neighbour !== undefined && {
-      message: `The VM of ${node} was migrated from ${host} to ${row.node}, the host of ${neighbour}. If that host died, etcd would lose both members.`,
-    };
-  return [
-    {
-      ...driftOf({ node, of: 'host', setting: 'host' }, row.node, host),
-      ...hasOldZone,
-      ...endangersEtcd,
-      action: 'migrate',
-      ways: endangersEtcd ? { undo } : { keep, undo },
-    },
-  ];
+  if (wanted.role === 'controlplane' && neighbour !== undefined) {
+    const message = `${migrated}, the host of ${neighbour}. If that host died, etcd would lose both members.`;
+    return [changeBy('migrate', difference, message, { undo })];
+  }
+  const consequence =
+    wanted.labels[ZONE] === host
+      ? `Kubernetes still has ${host} as its zone, and a new VM would be created there.`
+      : `It stays there, but a new VM would be created on ${host}.`;
+  return [changeBy('migrate', difference, `${migrated}. ${consequence}`, { keep, undo })];
 }
 
 /** Without an address from cloud-init, a machine gets its address by its MAC, so another one makes it unreachable. */
@@ -217,7 +215,7 @@ function restoringMac(
   return onHost('give it its MAC address back', row.node, ['qm', 'set', row.vmid, '--net0', nic]);
 }
 
-function manualHardwareChanges({ config }: ManualChangeSources, sides: Sides): Drift[] {
+function manualHardwareChanges({ config }: ManualChangeSources, sides: Sides): ManualChange[] {
   const { wanted, recorded, live } = sides;
   const [{ vm, isVmUnsure }, { options }] = [recorded, live];
   if (!options || !vm) return [];
@@ -232,10 +230,11 @@ function manualHardwareChanges({ config }: ManualChangeSources, sides: Sides): D
     differences.flatMap(({ setting, next }) => (next === undefined ? setting : [])),
   );
   return differences.map((difference) => {
-    const drift = { ...byDifference(wanted.name, 'hardware', difference), action: actionFor(difference.setting) };
-    const tag = tagChange(wanted.name, live, difference, differences);
-    if (tag) return { ...drift, message: tag.message, ways: { ...drift.ways, undo: tag.undo } };
-    const ways = { ...drift.ways, undo: restoringMac(sides, difference) ?? detach ?? undoing(wanted.name, lost, true) };
-    return lost.includes(difference.setting) ? { ...drift, ways } : drift;
+    const [{ name: node }, { setting }] = [wanted, difference];
+    const tag = tagChange(node, live, difference, differences);
+    const ways = waysOf(node, difference);
+    if (tag) ways.undo = tag.undo;
+    else if (lost.includes(setting)) ways.undo = restoringMac(sides, difference) ?? detach ?? undoing(node, lost, true);
+    return changeBy(actionFor(setting), measured(node, 'hardware', difference), tag?.message, ways);
   });
 }

@@ -3,14 +3,13 @@ import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import type { WayOut } from '@prox-ops/operations/runtime/findings/finding';
 import { onHost } from '@prox-ops/operations/runtime/findings/ways';
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
-import type { Drift } from './drift';
 import type { ObservedNode } from './sides';
 
 /* Tags change while a VM runs, so their way back is `qm set`, never a new VM. That command replaces all tags of the VM. */
 
 const PREFIX = 'tags.';
 
-function isAboutTag({ setting }: Pick<Drift, 'setting'>): boolean {
+export function isAboutTag({ setting }: { setting: string }): boolean {
   return setting.startsWith(PREFIX);
 }
 

@@ -1,8 +1,8 @@
+import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { differenceOf } from '../machines/configuration';
 import { changesWithStaged } from '../machines/settings';
 import type { MachineDifference } from '../rollPlan';
-import { type Drift, isManualChange } from './drift';
 import type { Sides } from './sides';
 
 /**
@@ -12,11 +12,11 @@ import type { Sides } from './sides';
 export function editedValues(
   { wanted: { name: node }, recorded, live }: Sides,
   next: string | undefined,
-  drifts: readonly Drift[],
+  edits: readonly NodeDifference[],
   encrypted: string[],
 ): MachineDifference[] {
   const of = 'configuration';
-  const edited = drifts.filter((one) => one.node === node && one.of === of && !isManualChange(one));
+  const edited = edits.filter((one) => one.node === node && one.of === of);
   const { configuration: active, stored = active } = live;
   if (edited.length === 0 || !next || !active || !stored || !recorded.configuration) return [];
   return changesWithStaged(

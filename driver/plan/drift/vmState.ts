@@ -2,7 +2,7 @@ import { holderId } from '@prox-ops/operations/dataDisk/holder';
 import type { WayOut } from '@prox-ops/operations/runtime/findings/finding';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import type { ActionId } from './actions';
-import { type Drift, driftBy } from './drift';
+import { changeBy, type ManualChange } from './manualChange';
 import type { Sides } from './sides';
 import { command, inSequence, onHost } from '@prox-ops/operations/runtime/findings/ways';
 import { ownUnused, recreatingHolders } from './disks';
@@ -14,14 +14,14 @@ const SLOT_OF_CLONE = 32;
 const LAST_SCSI = 30;
 
 /** What was done to a VM as a whole, and no key of the stack file can describe. */
-export function manualVmChanges(sides: Sides): Drift[] {
+export function manualVmChanges(sides: Sides): ManualChange[] {
   const { recorded, live } = sides;
   const { row, config, snapshots = [], otherUuid, mismatches = [], owner } = live;
   if (!row) return [];
   const { vmid, node: host } = row;
   const { name: node, vmName = node, uuid } = recorded.node;
-  const drift = (action: ActionId, setting: string, what: string, undo: WayOut): Drift[] => [
-    driftBy(action, { node, of: 'vm', setting }, `VM ${vmid} of ${node} ${what}.`, { undo }),
+  const change = (action: ActionId, setting: string, what: string, undo: WayOut): ManualChange[] => [
+    changeBy(action, { node, of: 'vm', setting }, `VM ${vmid} of ${node} ${what}.`, { undo }),
   ];
   // Proxmox locks a VM that hibernates, and its UUID must be put right before it wakes.
   const despiteLock = row.lock === 'suspended' ? ['--skiplock', 1] : [];
@@ -30,32 +30,32 @@ export function manualVmChanges(sides: Sides): Drift[] {
   if (otherUuid !== undefined) {
     const smbios = otherUuid.replace(/uuid=[^,]*|^$/, `uuid=${uuid}`);
     const what = 'has another SMBIOS UUID, so it is not changed or replaced';
-    return drift('uuid', 'uuid', what, set('give it its UUID back', '--smbios1', smbios));
+    return change('uuid', 'uuid', what, set('give it its UUID back', '--smbios1', smbios));
   }
   if (live.stranger !== undefined) {
     const first = live.ifOurs === undefined ? 'Give' : `If it is the node's VM, ${live.ifOurs}. Otherwise give`;
     const text = `${first} that guest another id, by a clone or a backup.`;
-    return drift('uuid', 'id', `is now ${live.stranger}, so it is not touched`, { text });
+    return change('uuid', 'id', `is now ${live.stranger}, so it is not touched`, { text });
   }
   if (!config) return [];
   if (mismatches.includes('template'))
-    return drift('convert', 'template', 'was converted to a template, which cannot start', fromTemplate(sides, host));
+    return change('convert', 'template', 'was converted to a template, which cannot start', fromTemplate(sides, host));
   const { name, lock } = config;
   // A rollout waits for a backup.
   if (lock !== undefined && !['backup', 'suspended'].includes(lock)) {
     const unlock = onHost('unlock it, once no task of it runs any more', host, ['qm', 'unlock', vmid]);
-    return drift('lock', 'lock', `has the lock '${lock}', so it cannot be changed`, unlock);
+    return change('lock', 'lock', `has the lock '${lock}', so it cannot be changed`, unlock);
   }
-  const found: Drift[] = [];
+  const found: ManualChange[] = [];
   if (mismatches.includes('other name')) {
     const what = `was renamed to ${name ?? 'no name'}, so it is not changed or replaced`;
-    found.push(...drift('rename', 'name', what, set('give it its name back', '--name', vmName)));
+    found.push(...change('rename', 'name', what, set('give it its name back', '--name', vmName)));
   }
   if (mismatches.includes('copy') && owner !== undefined) {
     const what =
       'has the ownership tag of another VM id, as after a restore with a new id, so it is not changed or replaced';
     found.push(
-      ...drift(
+      ...change(
         'unknown',
         'ownership tag',
         what,
@@ -65,14 +65,14 @@ export function manualVmChanges(sides: Sides): Drift[] {
   }
   if (Number(config.protection) === 1) {
     const what = 'is protected, so it cannot be replaced';
-    found.push(...drift('protect', 'protection', what, set('turn that off', '--protection', 0)));
+    found.push(...change('protect', 'protection', what, set('turn that off', '--protection', 0)));
   }
   if (snapshots.length > 0) {
     const volumes = (live.disks ?? []).flatMap(({ volume }) => volume ?? []);
     const what = `cannot be replaced, because it has ${counted(snapshots.length, 'snapshot')} of its data disk (${volumes.join(', ')}): ${named(snapshots)}`;
     const removals = snapshots.map((snapshot) => ['qm', 'delsnapshot', vmid, snapshot]);
     const undo = onHost('remove each once you no longer need to go back to it', host, ...removals);
-    found.push(...drift('snapshot', 'snapshots', what, undo));
+    found.push(...change('snapshot', 'snapshots', what, undo));
   }
   return found;
 }

@@ -1,9 +1,10 @@
+import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { aboutSetting, concerns } from '@prox-ops/operations/runtime/findings/subject';
 import { type Difference, differencesOfKind } from '../../../config/planner/differences';
+import { differencesIn } from '../../plan/drift/compare';
 import { compareNow } from '../../plan/drift/compareNow';
-import type { Drift } from '../../plan/drift/drift';
-import { unreadText } from '../../plan/drift/findings';
+import { differenceText, unreadText } from '../../plan/drift/differenceText';
 import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
 import { waitingFor } from '../../run/activity';
 import { messageOf } from '../../run/exit';
@@ -27,32 +28,31 @@ export async function whyNotDone(
   if (!found) return undefined;
   const unread = found.unread.filter((name) => nodes.some((node) => node.name === name));
   if (unread.length > 0) unchecked(unreadText(unread));
-  for (const { node, of, message, ways } of found.drifts)
-    if (of === 'power' && ways) log.notice(node, `${message} ${ways.undo.text}`);
-  const missing = found.drifts.filter((drift) => nodes.some((node) => wasPlanned(drift, node, plan)));
+  for (const { node, difference, message, next } of found.manualChanges)
+    if (difference.of === 'power') log.notice(node, `${message} ${next.text}`);
+  const missing = differencesIn(found).filter((one) => nodes.some((node) => wasPlanned(one, node, plan)));
   if (missing.length === 0) return undefined;
   return [
     'These planned changes are not in effect, although every step has succeeded:',
-    ...missing.map(({ node, text }) => `  ${node}: ${text}`),
+    ...missing.map((one) => `  ${one.node}: ${differenceText(one)}`),
     `To see how to apply them: ${proxOps('status')}`,
   ].join('\n');
 }
 
 /** A node may also differ in what this run has left alone, like a manual change. */
-function wasPlanned(drift: Drift, { name, action, differences }: PlannedNode, plan: RollPlan): boolean {
-  if (drift.node !== name) return false;
-  if (drift.setting === 'node') return action === 'add' || action === 'remove';
-  if (drift.of === 'configuration')
-    return differencesOfKind(differences, 'setting').length > 0 && wasShown(drift, plan);
-  return differences.some((difference) => isAbout(drift, difference));
+function wasPlanned(left: NodeDifference, { name, action, differences }: PlannedNode, plan: RollPlan): boolean {
+  if (left.node !== name) return false;
+  if (left.setting === 'node') return action === 'add' || action === 'remove';
+  if (left.of === 'configuration') return differencesOfKind(differences, 'setting').length > 0 && wasShown(left, plan);
+  return differences.some((difference) => isAbout(left, difference));
 }
 
-function wasShown({ node, setting }: Drift, { differences = [], manualChanges = [] }: RollPlan): boolean {
+function wasShown({ node, setting }: NodeDifference, { differences = [], manualChanges = [] }: RollPlan): boolean {
   if (manualChanges.some((one) => one.node === node && concerns(one, aboutSetting(setting)))) return false;
   return differences.some((one) => one.node === node && one.setting === setting);
 }
 
-function isAbout({ of, setting, found, wanted }: Drift, difference: Difference): boolean {
+function isAbout({ of, setting, found, wanted }: NodeDifference, difference: Difference): boolean {
   // Only the state is behind.
   if (found === wanted) return false;
   switch (difference.kind) {

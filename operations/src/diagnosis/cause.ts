@@ -1,12 +1,12 @@
 import type { NodeKind, SystemLayer } from '../runtime/findings/causeKinds.js';
 import type { Finding, FindingWith } from '../runtime/findings/finding.js';
-import type { NodeFacts, StartObstacle } from './facts.js';
+import type { NodeFacts } from './facts.js';
 
 /** A finding of the diagnosis. It is a warning until the gates decide that it blocks a command. It has no secret. */
 export type Diagnosed = FindingWith<'code' | 'message' | 'next' | 'cause'>;
 
 /** The fields of its finding that a row of the table fills in. */
-export type RowDetails = Pick<Diagnosed, 'code' | 'object' | 'subject' | 'message' | 'next'> &
+export type RowDetails = Pick<Diagnosed, 'code' | 'object' | 'subject' | 'difference' | 'message' | 'next'> &
   Pick<Diagnosed['cause'], 'because'>;
 
 export interface CauseRow<Case> {
@@ -19,7 +19,7 @@ export interface CauseRow<Case> {
 export interface NodeCause {
   kind: NodeKind;
   node: NodeFacts;
-  obstacle?: StartObstacle;
+  obstacle?: NonNullable<NodeFacts['obstacles']>[number];
 }
 
 const TOPICS: Record<SystemLayer, Finding['topic']> = {

@@ -3,6 +3,7 @@ import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import type { EtcdStatus } from '../clients/talosOutput.js';
 import { hasLeader } from '../cluster/etcdView.js';
 import { pressuresOn } from '../cluster/nodes.js';
+import type { NodeDifference } from '../runtime/findings/difference.js';
 import { type UnreadFact, valueOf } from '../runtime/read.js';
 import { type Diagnosed, diagnosed, type NodeCause } from './cause.js';
 import { type ClusterKind, LAYERS, type NodeKind, type CauseKind } from '../runtime/findings/causeKinds.js';
@@ -105,12 +106,16 @@ export function hostCause(site: ProxmoxSite, name: string, host: string, vmId = 
   return causesOf(facts).find(({ node }) => node === name);
 }
 
-export const OF_OBSTACLE = { host: 'host changed', vm: 'vm changed', disk: 'disk changed' } as const;
+const KIND_OF_OBSTACLE: Partial<Record<NodeDifference['of'], NodeKind>> = {
+  site: 'host changed',
+  disk: 'disk changed',
+};
 
 function foundOn(node: NodeFacts, facts: DiagnosisFacts): NodeCause[] {
   if (node.member.isLeftover) return [{ kind: 'leftover node', node }];
   const { obstacles = [] } = node;
-  const isOtherGuest = obstacles.some((one) => one.isOtherGuest);
+  // The guest with the node's id is not its VM.
+  const isOtherGuest = obstacles.some(({ difference }) => difference.setting === 'id');
   const outage = isOtherGuest ? undefined : (hostOutage(node, facts) ?? vmOutage(node, facts));
   const mayServe = !isOtherGuest && (outage === undefined || outage === 'host silent');
   const inside = mayServe && findAccessCause(facts).length === 0 ? inNode(node, facts) : [];
@@ -121,7 +126,11 @@ function foundOn(node: NodeFacts, facts: DiagnosisFacts): NodeCause[] {
     ...inside,
   ];
   return [
-    ...obstacles.map((obstacle) => ({ kind: OF_OBSTACLE[obstacle.of], node, obstacle })),
+    ...obstacles.map((obstacle) => ({
+      kind: KIND_OF_OBSTACLE[obstacle.difference.of] ?? 'vm changed',
+      node,
+      obstacle,
+    })),
     ...kinds.map((kind) => ({ kind, node })),
   ];
 }
@@ -145,7 +154,9 @@ function lostDisk({ member, vm }: NodeFacts): NodeKind[] {
 function unavailableVolume({ vm, obstacles = [] }: NodeFacts): NodeKind[] {
   const { unavailableVolume: found, unavailableStorage, lacksSystemDisk } = valueOf(vm) ?? {};
   if (!found || lacksSystemDisk || unavailableStorage !== undefined) return [];
-  return found.is !== 'medium' && obstacles.some(({ of }) => of === 'host') ? [] : ['volume unavailable'];
+  return found.is !== 'medium' && obstacles.some(({ difference }) => difference.of === 'site')
+    ? []
+    : ['volume unavailable'];
 }
 
 function hostOutage(node: NodeFacts, facts: DiagnosisFacts): NodeKind | undefined {
@@ -166,7 +177,7 @@ function vmOutage({ member, vm, etcd, obstacles = [] }: NodeFacts, facts: Diagno
   if (!guest.running && guest.lock === 'suspended') return 'vm hibernates';
   if (details?.lacksSystemDisk) return 'vm missing';
   // A storage that was disabled manually has its own way out.
-  if (details?.unavailableStorage !== undefined && !obstacles.some(({ of }) => of === 'host'))
+  if (details?.unavailableStorage !== undefined && !obstacles.some(({ difference }) => difference.of === 'site'))
     return 'storage unavailable';
   // A member that has forgotten what it had confirmed cannot follow the others. With luck, it catches up.
   if (

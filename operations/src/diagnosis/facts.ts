@@ -5,8 +5,7 @@ import type { AuthenticatedAnswer } from '../cluster/caCertificates.js';
 import type { Symptom } from '../cluster/check.js';
 import { type EtcdView, memberAt } from '../cluster/etcdView.js';
 import type { NodeTarget } from '../runtime/contract/contract.js';
-import type { WayOut } from '../runtime/findings/finding.js';
-import type { BlockerCode } from '../runtime/findings/findingCodes.js';
+import type { FindingWith } from '../runtime/findings/finding.js';
 import { type Read, valueOf } from '../runtime/read.js';
 import type { RolloutLease } from '../lease/leaseRecord.js';
 import { isOutside, type UnmetCondition } from './unmetCondition.js';
@@ -51,22 +50,12 @@ export interface VmFacts extends VmDisks {
   network?: { bridge: string | undefined; vlan: string | undefined };
 }
 
-/** A manual change that must be put right before the node's VM starts. */
-export interface StartObstacle {
-  of: 'host' | 'vm' | 'disk';
-  code: BlockerCode;
-  object: string;
-  message: string;
-  way: WayOut;
-  /** The guest with the node's id is not its VM. */
-  isOtherGuest?: boolean;
-}
-
 /** What is absent was not asked. */
 export interface NodeFacts {
   member: Member;
   vm?: Read<VmFacts>;
-  obstacles?: StartObstacle[];
+  /** The manual changes that must be put right before its VM starts. */
+  obstacles?: FindingWith<'code' | 'difference' | 'ways' | 'next'>[];
   /** Its value names the CAs in which the machine differs from the state. */
   machine?: AuthenticatedAnswer<string[]>;
   /** Why its machine answers, but does not work. */

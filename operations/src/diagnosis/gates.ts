@@ -1,5 +1,6 @@
 import { omit } from 'es-toolkit/object/omit';
 import type { Settings } from '../runtime/contract/contract.js';
+import { haveSameDifference } from '../runtime/findings/difference.js';
 import type { Finding } from '../runtime/findings/finding.js';
 import type { BlockerCode } from '../runtime/findings/findingCodes.js';
 import { aboutNode } from '../runtime/findings/subject.js';
@@ -278,17 +279,19 @@ export function causeFindings(
   return [...new Set([...pairs.map(({ ofGate, ofRule }) => merged(ofGate, ofRule)), ...others])];
 }
 
-/** Any finding with the same cause repeats a warning. To repeat a blocker, it must have its code, too. */
-function repeats(ofRule: Finding, { cause, severity, code }: Finding): boolean {
+/** Any finding about the same thing repeats a warning. To repeat a blocker, it must have its code, too. */
+function repeats(ofRule: Finding, ofGate: Finding): boolean {
+  const { cause, severity, code } = ofGate;
   const hasSameCause = ofRule.cause?.kind === cause?.kind && ofRule.cause?.node === cause?.node;
-  return hasSameCause && (severity === 'warning' || ofRule.code === code);
+  return (hasSameCause || haveSameDifference(ofRule, ofGate)) && (severity === 'warning' || ofRule.code === code);
 }
 
 /** The rule's finding says more, so it is used, unless it would turn a blocker into a warning. */
 function merged(ofGate: Finding, ofRule: Finding | undefined): Finding {
   if (!ofRule) return ofGate;
-  if (ofGate.severity === 'warning' || ofRule.severity === 'blocker') return ofRule;
-  return ofRule.ways ? { ...ofGate, ways: ofRule.ways } : ofGate;
+  if (ofGate.severity === 'blocker' && ofRule.severity === 'warning')
+    return ofRule.ways ? { ...ofGate, ways: ofRule.ways } : ofGate;
+  return ofGate.cause && !ofRule.cause ? { ...ofRule, cause: ofGate.cause } : ofRule;
 }
 
 /** Whether this finding of `causeFindings` must be put right before anything else is judged. */

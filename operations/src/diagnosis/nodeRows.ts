@@ -4,6 +4,7 @@ import { storageOfVolume } from '../clients/proxmox/volumes.js';
 import { differingCasText, takingNewSecrets } from '../cluster/caCertificates.js';
 import { pressuresOn } from '../cluster/nodes.js';
 import { isUnreachable } from '../cluster/unreachableNodes.js';
+import type { NodeDifference } from '../runtime/findings/difference.js';
 import type { WayOut } from '../runtime/findings/finding.js';
 import type { BlockerCode } from '../runtime/findings/findingCodes.js';
 import { valueOf } from '../runtime/read.js';
@@ -64,6 +65,7 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
     tell: (about) => ({
       code: 'host-unavailable',
       ...aboutHost(hostOf(about)),
+      difference: outageOf(about),
       message: `Proxmox cannot reach the host ${hostOf(about)}, although ${nameOf(about)} still works there.`,
       next: person(
         `Check the network between the hosts. To see which are missing, run on ${hostOf(about)}: pvecm status`,
@@ -234,9 +236,25 @@ function down(layer: CauseRow<Case>['layer'], tell: (about: Case) => [because: s
     tell: (about) => {
       const [because, way] = tell(about);
       const message = `${nameOf(about)} is down, because ${because}.`;
-      return { code: 'vm-down', object: 'power', message, because, next: way };
+      return { code: 'vm-down', object: 'power', difference: outageOf(about), message, because, next: way };
     },
   };
+}
+
+/** How a node that does not run differs from the stack file. */
+function outageOf(about: Case): NodeDifference {
+  const node = nameOf(about);
+  return about.kind === 'unregistered'
+    ? { node, of: 'power', setting: 'registration', found: 'none', wanted: 'present' }
+    : { node, of: 'power', setting: 'power', found: powerOf(about), wanted: 'running' };
+}
+
+function powerOf({ kind, facts, node }: Case): string {
+  if (kind === 'host removed' || kind === 'host offline' || kind === 'host silent') return 'unknown';
+  if (kind === 'vm paused') return 'paused';
+  const guest = guestOf(facts, node.member);
+  if (!guest) return 'deleted';
+  return guest.running && kind === 'etcd too old' ? 'running' : 'stopped';
 }
 
 function broken(
@@ -271,8 +289,9 @@ function conditionText({ node: { condition } }: Case): string {
 }
 
 function describeManualChange({ obstacle }: Case): RowDetails {
-  const { code, object, message, way: next } = obstacle!;
-  return { code, object, message, next };
+  const { ways, next } = obstacle!;
+  // The text names both ways. A script keeps the change, if it can be kept.
+  return { ...obstacle!, next: { ...(ways.keep ?? ways.undo), text: next.text } };
 }
 
 /** The way out has no command, because a script must not give up the data. */

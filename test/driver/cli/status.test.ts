@@ -1,16 +1,18 @@
 import assert from 'node:assert/strict';
 import { statusText } from '../../../driver/cli/commands/status';
 import type { Situation } from '../../../driver/cli/situation/read';
+import { manualChange } from '../../../driver/plan/drift/manualChange';
 import type { StackStatus } from '../../../driver/plan/stackStatus';
-import { driftOf } from '../../../driver/plan/drift/drift';
 
 describe('what status says below its table', () => {
-  const OUTDATED = { drifts: [driftOf({ node: 'w1', of: 'release', setting: 'talos' }, 'v1.12.4', 'v1.13.0')] };
+  const OUTDATED = {
+    edits: [{ node: 'w1', of: 'release', setting: 'talos', found: 'v1.12.4', wanted: 'v1.13.0' } as const],
+  };
 
   const DRAINED: Situation = { kind: 'host drained', cause: 'pve2 is drained', next: ['Then', 'host resume pve2'] };
 
   function lines(status: Partial<StackStatus>, situation?: Situation): string[] {
-    const all = { nodes: [], state: { nodes: [] }, installed: {}, drifts: [], unread: [], ...status };
+    const all = { nodes: [], state: { nodes: [] }, installed: {}, edits: [], manualChanges: [], unread: [], ...status };
     return statusText(all, situation)
       .split('\n')
       .filter((line) => !/^[┌│├└]/.test(line));
@@ -26,8 +28,8 @@ describe('what status says below its table', () => {
   });
 
   it('says that roll removes a node that the stack file no longer has', () => {
-    const drifts = [driftOf({ node: 'w2', of: 'node', setting: 'node' }, 'present', undefined)];
-    assert.match(lines({ drifts }).join('\n'), /removes w2 from the cluster: npx prox-ops roll/);
+    const edits = [{ node: 'w2', of: 'node', setting: 'node', found: 'present', wanted: undefined } as const];
+    assert.match(lines({ edits }).join('\n'), /removes w2 from the cluster: npx prox-ops roll/);
   });
 
   it('does not advise roll for a node that does not answer', () => {
@@ -38,7 +40,7 @@ describe('what status says below its table', () => {
 
   it('names both ways out of a change by hand, and not a plain roll', () => {
     const ways = { keep: { text: 'To keep it, edit' }, undo: { text: 'To undo it: this' } };
-    const text = lines({ drifts: [{ ...OUTDATED.drifts[0]!, ways }] }).join('\n');
+    const text = lines({ manualChanges: [manualChange(OUTDATED.edits[0]!, ways)] }).join('\n');
     assert.match(text, /^1 warning:\n +! w1 .*v1\.12\.4.*v1\.13\.0.*\n +To keep it, edit\n +To undo it: this\n.*$/);
   });
 

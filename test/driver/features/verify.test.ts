@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
+import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import type { CheckContext } from '@prox-ops/operations/cluster/check';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { nextVm } from '../../../config/machines/vmHardware';
 import { planCluster, targetOf } from '../../../config/plan';
 import { comparedChecks } from '../../../driver/features/verify/machines';
 import { findManualChanges } from '../../../driver/plan/drift/manualChanges';
-import { type Drift, driftOf } from '../../../driver/plan/drift/drift';
 import type { Sides } from '../../../driver/plan/drift/sides';
 import { production } from '../../support/stack-files';
 
@@ -29,11 +29,14 @@ describe('verify: the checks that show the comparison', () => {
   });
 
   /** @returns the ids of the checks that fail. Each of them must name the node. */
-  async function failing(edits: Drift[] = [], unread: string[] = []): Promise<string[]> {
+  async function failing(edits: NodeDifference[] = [], unread: string[] = []): Promise<string[]> {
     const sources = { config, encrypted: [], others: [], ofImage: undefined, next: undefined };
-    const drifts = [...edits, ...[...sides.values()].flatMap((one) => findManualChanges(sources, one))];
+    const manualChanges = [...sides.values()].flatMap((one) => findManualChanges(sources, one));
     let comparisons = 0;
-    const checks = comparedChecks(config, () => (comparisons++, Promise.resolve({ sides, drifts, unread })));
+    const checks = comparedChecks(
+      config,
+      () => (comparisons++, Promise.resolve({ sides, edits, manualChanges, unread })),
+    );
     const failed: string[] = [];
     for (const { id, run } of Object.values(checks)) {
       const result = await run({} as CheckContext);
@@ -50,7 +53,9 @@ describe('verify: the checks that show the comparison', () => {
   });
 
   it('show each difference in the check of its subject', async () => {
-    const edit = (of: Drift['of'], setting: string): Drift[] => [driftOf({ node: NODE, of, setting }, 'a', 'b')];
+    const edit = (of: NodeDifference['of'], setting: string): NodeDifference[] => [
+      { node: NODE, of, setting, found: 'a', wanted: 'b' } as const,
+    ];
     assert.deepEqual(await failing(edit('release', 'kubelet')), ['versions', 'stack-file']);
     assert.deepEqual(await failing(edit('image', 'schematic')), ['images', 'stack-file']);
     assert.deepEqual(await failing(edit('hardware', 'memory')), ['stack-file']);

@@ -5,7 +5,7 @@ import { planCluster, targetOf } from '../../../config/plan';
 import { SCHEMATIC_TYPE } from '../../../driver/engine/state/state';
 import { findManualChanges } from '../../../driver/plan/drift/manualChanges';
 import { editsOf } from '../../../driver/plan/drift/edits';
-import { manualChangeFindings } from '../../../driver/plan/drift/findings';
+import { differenceText } from '../../../driver/plan/drift/differenceText';
 import { readLive } from '../../../driver/plan/drift/readLive';
 import type { ObservedNode, Readers, Sides } from '../../../driver/plan/drift/sides';
 import { nextVm, vmHardware } from '../../../config/machines/vmHardware';
@@ -14,7 +14,8 @@ import { withValueAt } from '../../../config/reading/values';
 import { production } from '../../support/stack-files';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { SiteGuest } from '@prox-ops/operations/clients/proxmox/inventory';
-import { diagnoseDrifts } from '../../../driver/plan/drift/outages';
+import { causesOf } from '@prox-ops/operations/diagnosis/causes';
+import { nodesThatAreOff } from '../../../driver/plan/drift/repairOrder';
 
 const config = production();
 const wanted = planCluster(config).nodes.find(({ name }) => name === 'k8s-work-1')!;
@@ -40,7 +41,7 @@ function edits(live: ObservedNode) {
     ofNode: () => [],
     resources: () => [{ urn: 'a::b::c::schematic-standard', type: SCHEMATIC_TYPE, id: 'abc', inputs }],
   };
-  return editsOf({ config, state }, sides(live), undefined).map(({ text }) => text);
+  return editsOf({ config, state }, sides(live), undefined).map(differenceText);
 }
 
 describe('how a node differs from the stack file', () => {
@@ -50,14 +51,12 @@ describe('how a node differs from the stack file', () => {
     const site = { quorate: true, hosts: [{ name: host, online }], guests, storages: [], mappings: undefined };
     const member = { name, role, address, vm: { vmId, host } };
     const facts = { proxmox: { value: site }, kubernetes: { value: nodes }, nodes: [{ member }] };
-    return diagnoseDrifts(facts, { changes: [], ofHosts: [], shown: true }, [name]).drifts;
+    return nodesThatAreOff(causesOf(facts));
   }
 
   it('says why it is down if its VM is off, deleted, or on a host that is offline', () => {
-    const texts = [outages({}), outages(null), outages({}, false)].flatMap((drifts) =>
-      manualChangeFindings(drifts).map(
-        ({ code, message, next }) => `'${code}': ${message} ${next?.text ?? 'nothing to do'}`,
-      ),
+    const texts = [outages({}), outages(null), outages({}, false)].flatMap((found) =>
+      found.map(({ code, message, next }) => `'${code}': ${message} ${next?.text ?? 'nothing to do'}`),
     );
     assert.deepEqual(texts, [
       `'vm-down': k8s-work-1 is down, because its VM ${wanted.vmId} is stopped. To start it: npx prox-ops start`,
@@ -72,7 +71,7 @@ describe('how a node differs from the stack file', () => {
       const all = sides({});
       const state = { ofNode: () => [], resources: () => [] };
       const found = editsOf({ config, state }, { ...all, recorded: { ...all.recorded, vm } }, undefined);
-      return found.filter(({ of }) => of === 'hardware').map(({ text }) => text);
+      return found.filter(({ of }) => of === 'hardware').map(differenceText);
     };
     assert.equal(wanted.dataDisks.length, 1);
     assert.deepEqual(hardware(''), []);
@@ -85,7 +84,7 @@ describe('how a node differs from the stack file', () => {
     const other = config.proxmox.hosts.find((host) => host.name !== wanted.host)!.name;
     const moved = sides({ row: { ...ROW, node: other } });
     const sources = { config: adopted, encrypted: [], others: [], ofImage: undefined, next: undefined };
-    const { edits = [] } = findManualChanges(sources, moved).find(({ of }) => of === 'host')!.ways!.keep!;
+    const { edits = [] } = findManualChanges(sources, moved).find(({ action }) => action === 'migrate')!.ways!.keep!;
     const kept = edits.reduce((all, { key, value }) => withValueAt(all, key.split('.'), value) as never, adopted);
     assert.equal(kept.nodes[name]?.host, other);
     assert.deepEqual(keptProperties(kept, name), ['description', 'machineConfigurationInput']);
@@ -97,7 +96,7 @@ describe('how a node differs from the stack file', () => {
       const all = sides({ configuration });
       const state = { ofNode: () => [], resources: () => [] };
       const found = editsOf({ config, state }, { ...all, recorded: { ...all.recorded, configuration: before } }, next);
-      return found.find(({ of }) => of === 'configuration')?.text;
+      return found.filter(({ of }) => of === 'configuration').map(differenceText)[0];
     };
     assert.deepEqual([next, before, undefined].map(textWith), [
       'machine.sysctls.a is not recorded yet',
@@ -108,7 +107,7 @@ describe('how a node differs from the stack file', () => {
 
   it('is down if its Node was deleted, unless its VM explains that', () => {
     const texts = [true, false].flatMap((running) =>
-      outages({ running }, true, []).map(({ text, ways }) => [text, ways?.undo.command]),
+      outages({ running }, true, []).map(({ cause, ways }) => [cause?.because, ways?.undo.command]),
     );
     assert.deepEqual(texts, [
       ['its Node was deleted from Kubernetes', ['prox-ops', 'start']],
@@ -146,7 +145,7 @@ describe('how a node differs from the stack file', () => {
   });
 
   it('only warns of a VM on another host', () => {
-    const found = manualChangeFindings(byHand({ row: { ...ROW, node: 'elsewhere', status: 'running' } }));
+    const found = byHand({ row: { ...ROW, node: 'elsewhere', status: 'running' } });
     assert.deepEqual([found.length, found[0]?.severity, found[0]?.code], [1, 'warning', 'vm-moved']);
   });
 

@@ -60,7 +60,7 @@ describe('a change by hand', () => {
     function planned(live: ObservedNode, paths?: string[]) {
       const machines = {
         sides: new Map([[NODE, sidesOf(live)]]),
-        drifts: byHand(live),
+        manualChanges: byHand(live),
         unread: live.options ? [] : [NODE],
       };
       const updated: ResourceChange[] = paths ? [{ ...SAME, ops: ['update'], paths }] : [];
@@ -74,7 +74,7 @@ describe('a change by hand', () => {
     it('is found while it is only staged', () => {
       const found = byHand({ configuration: APPLIED, stored: `${APPLIED}  sysctls: { vm.swappiness: '5' }\n` });
       assert.deepEqual(
-        found.map(({ setting }) => setting),
+        found.map(({ object }) => object),
         ['machine.sysctls.vm.swappiness'],
       );
     });
@@ -100,7 +100,7 @@ describe('a change by hand', () => {
       const listed = { ...config, nodes: { [NODE]: { ...config.nodes[NODE]!, unmanaged: ['usb0'] } } };
       const unmanaged = byHand(live).filter((one) => isUnmanaged(listed, one));
       const severities = (paths: string[]) => {
-        const machines = { sides: new Map([[NODE, sidesOf(live)]]), drifts: [], unmanaged, unread: [] };
+        const machines = { sides: new Map([[NODE, sidesOf(live)]]), manualChanges: [], unmanaged, unread: [] };
         return findingsOfPlan(listed, machines, [], [{ ...SAME, ops: ['update'], paths }]).map((one) => one.severity);
       };
       assert.deepEqual([unmanaged.length, severities(['onBoot']), severities(['usbs[0]'])], [1, [], ['blocker']]);
@@ -150,7 +150,7 @@ describe('a change by hand', () => {
       const found = (inputs: Record<string, unknown>): string[] => {
         const sides = sidesOf({ options: plannedOptions(SMALL) });
         const recorded = { ...recordedOf(stateOf(inputs), NODE)!, release: sides.recorded.release };
-        return findManualChanges(SOURCES, { ...sides, recorded }).map(({ setting }) => setting);
+        return findManualChanges(SOURCES, { ...sides, recorded }).map(({ difference }) => difference.setting);
       };
       assert.deepEqual([found(SMALL), found({ ...SMALL, __defaults: [] })], [['memory'], []]);
     });

@@ -53,6 +53,28 @@ describe('the findings that a person reads', () => {
     next: commandAfter('Recreate it', 'roll', '--replace', node),
   });
 
+  const stuck = (pod: string, more: Partial<Finding> = {}): Finding => ({
+    ...{ code: 'pod-not-evictable', severity: 'blocker', topic: 'pod', object: pod, message: `${pod} cannot leave.` },
+    next: { text: 'Delete the pod.' },
+    ...more,
+  });
+
+  it('print a way out once for all findings of a rule, however they are worded', () => {
+    const other = stuck('b', { code: 'pod-stuck-terminating' });
+    assert.deepEqual(byCause([stuck('a'), other, stuck('c')]).flatMap(findingLines), [
+      ...['  ✗ a cannot leave.', '  ✗ c cannot leave.', '    Delete the pod.'],
+      ...['  ✗ b cannot leave.', '    Delete the pod.'],
+    ]);
+  });
+
+  it('keep findings apart that have the same words, but another way out', () => {
+    const findings = [stuck('a'), stuck('a', { next: { text: 'Wait.' } })];
+    assert.deepEqual(
+      byCause(findings).map(({ next }) => next?.text),
+      ['Delete the pod.', 'Wait.'],
+    );
+  });
+
   it('keep the command of each node that has the same cause', () => {
     const findings = ['w1', 'w10'].map(gone);
     assert.deepEqual(byCause(findings).flatMap(findingLines), [

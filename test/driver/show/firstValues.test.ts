@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
-import { type Drift, driftOf } from '../../../driver/plan/drift/drift';
+import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import type { MachineDifference } from '../../../driver/plan/rollPlan';
 import { FirstValues } from '../../../driver/show/firstValues';
 
 const SETTING = { of: 'configuration', setting: 'machine.sysctls.vm.swappiness' } as const;
-const edit = (node: string): Drift => ({ node, ...SETTING, text: `other ${SETTING.setting}` });
+const edit = (node: string): NodeDifference => ({ node, ...SETTING, hidesValues: true });
 const value = (node: string, next = '10'): MachineDifference => ({ node, ...SETTING, live: '60', next });
-const RELEASE = driftOf({ node: 'w2', of: 'release', setting: 'talos' }, 'v1.12.4', 'v1.13.0');
+const RELEASE = { node: 'w2', of: 'release', setting: 'talos', found: 'v1.12.4', wanted: 'v1.13.0' } as const;
 
 describe('what a terminal shows before the plan', () => {
   let printed: string[];
@@ -34,7 +34,7 @@ describe('what a terminal shows before the plan', () => {
   });
 
   it('is nothing without edits, because only the plan can say that nothing is to do', () => {
-    first.show([{ ...RELEASE, ways: { undo: { text: 'To undo it: this' } } }], []);
+    first.show([], []);
     assert.deepEqual(printed, []);
   });
 

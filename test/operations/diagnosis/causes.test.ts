@@ -3,6 +3,7 @@ import { parseEtcdStatus } from '../../../operations/src/clients/talosOutput';
 import { causesOf } from '../../../operations/src/diagnosis/causes';
 import type { DiagnosisFacts, NodeFacts } from '../../../operations/src/diagnosis/facts';
 import { causeFindings } from '../../../operations/src/diagnosis/gates';
+import { manualChange } from '../../../driver/plan/drift/manualChange';
 
 const ETCD = { id: 'a1', leader: 'a1', raftIndex: 1, raftAppliedIndex: 1, learner: false, errors: '' };
 const NAMES = ['c1', 'w1', 'w2'];
@@ -38,13 +39,7 @@ describe('the causes of a cluster', () => {
   it('are none while it works', () => assert.deepEqual(kinds(factsOf({})), []));
 
   it('leave out what follows from another, but hide no second one', () => {
-    const obstacle = {
-      of: 'disk',
-      code: 'data-disk-detached',
-      object: 'scsi1',
-      message: '',
-      way: { text: '' },
-    } as const;
+    const obstacle = manualChange({ node: 'w1', of: 'disk', setting: 'scsi1' }, { undo: { text: '' } });
     const facts = factsOf(
       {
         c1: { etcd: { value: { ...ETCD, errors: 'alarm:NOSPACE' } } },

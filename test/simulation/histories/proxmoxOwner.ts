@@ -9,6 +9,14 @@ import type { ProxmoxHistory } from './proxmoxHistory';
 import { type Belongings, Scene } from './scene';
 import type { Blocker, Ended, Status } from './site';
 
+/** What the owner has done if a node is down for this cause. */
+const ACTION_BEHIND: Record<string, string> = {
+  'host removed': 'host-remove',
+  'host lost': 'host-remove',
+  'host offline': 'host-shutdown',
+  'host silent': 'host-shutdown',
+};
+
 /** The actions and findings whose advice is to restore a backup, and to run `restore-disk`. */
 const NEEDS_BACKUP = ['remove-data-disk', 'data-disk-missing', 'linstor-last-copy-gone'];
 /** Those whose advice is to delete /etc/pve/nodes/HOST. */
@@ -120,8 +128,8 @@ export class ProxmoxOwner extends Owner {
   }
 
   /** What a person does for a finding whose advice is no command. @returns whether there is such a thing. */
-  private async repair({ code, action, node = '' }: Blocker): Promise<boolean> {
-    const found = code ?? action ?? '';
+  private async repair({ code, action, cause, node = '' }: Blocker): Promise<boolean> {
+    const found = code ?? action ?? ACTION_BEHIND[cause?.kind ?? ''] ?? '';
     const [known] = this.own.repairs.filter(({ codes }) => codes.includes(found));
     if (known) {
       this.own.repairs = this.own.repairs.filter((other) => other !== known);

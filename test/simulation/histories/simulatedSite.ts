@@ -127,10 +127,10 @@ export class SimulatedHistory implements HistorySite {
   async status(): Promise<Status> {
     const { status, situation, printed } = await this.readStatus();
     if (!status) throw new Error(printed);
-    const { drifts: differences, unread, causes = [], state } = status;
+    const { unread, causes = [], state } = status;
     const isUnfinished = (state.lease?.inProgress.length ?? 0) > 0 || situation?.kind === 'half rolled';
     return {
-      differences,
+      differences: product('build/driver/show/json').differencesJson(status),
       unread,
       causes: causes.map(product('build/driver/show/json').causeJson),
       isUnfinished,

@@ -28,6 +28,7 @@ export interface Blocker {
   next?: WayOut;
   /** Of a difference: what was done in Proxmox. */
   action?: ActionId;
+  cause?: { kind: string };
 }
 
 export interface Status {

@@ -1,10 +1,10 @@
+import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import { machineDigest } from '../../../../config/automation/wantedMachine';
 import { hasSecureBoot } from '../../../../config/nodes/images';
 import { planCluster, type NodePlan } from '../../../../config/plan';
 import type { StackConfig } from '../../../../config/schema';
 import { differenceBetween, type VersionStep } from '../../../../config/releases/upgradePath';
 import { schematicText } from '../../../../config/nodes/variants';
-import type { Drift } from '../../../plan/drift/drift';
 import { startsWithoutWindow } from '../waiting';
 
 /** Whether a merged change starts a rollout, and whether it needs approval. */
@@ -17,6 +17,9 @@ export interface RolloutDecision {
   major: boolean;
 }
 
+/** How the merged stack file differs from the one before. `text` is for the comment on the pull request. */
+type NodeChange = NodeDifference & { text: string };
+
 /** From the least to the most serious. */
 const SEVERITY: VersionStep[] = ['none', 'patch', 'minor', 'older', 'major'];
 
@@ -28,9 +31,9 @@ export function decideOnMerge(before: StackConfig, after: StackConfig, hasOtherS
   const [old, wanted] = [planCluster(before).nodes, planCluster(after).nodes];
   const oldByName = new Map(old.map((node) => [node.name, node]));
   const changes = [
-    ...wanted.flatMap((node) => driftsOfNode([before, oldByName.get(node.name)], [after, node])),
-    ...old.filter(({ name }) => !(name in after.nodes)).map(({ name }) => nodeDrift(name, 'node', `${name} removed`)),
-    ...(hasOtherSecrets ? [nodeDrift('', 'configuration', 'another encrypted patch')] : []),
+    ...wanted.flatMap((node) => changesOfNode([before, oldByName.get(node.name)], [after, node])),
+    ...old.filter(({ name }) => !(name in after.nodes)).map(({ name }) => nodeChange(name, 'node', `${name} removed`)),
+    ...(hasOtherSecrets ? [nodeChange('', 'configuration', 'another encrypted patch')] : []),
   ];
   // With maintenance windows, every change starts automatically. Without them, only some kinds do.
   const hasWindows = after.rollout.windows.length > 0;
@@ -47,31 +50,31 @@ export function decideOnMerge(before: StackConfig, after: StackConfig, hasOtherS
   return { roll: false, why, ...size };
 }
 
-function describeChanges(changes: Drift[]): string {
+function describeChanges(changes: NodeChange[]): string {
   return [...new Set(changes.map(({ text }) => text))].join('; ');
 }
 
-function nodeDrift(node: string, of: Drift['of'], text: string, found?: string, wanted?: string): Drift {
+function nodeChange(node: string, of: NodeChange['of'], text: string, found?: string, wanted?: string): NodeChange {
   return { node, of, setting: of, text, found, wanted };
 }
 
-function driftsOfNode(
+function changesOfNode(
   [before, old]: [StackConfig, NodePlan | undefined],
   [after, now]: [StackConfig, NodePlan],
-): Drift[] {
+): NodeChange[] {
   const { name } = now;
-  if (!old) return [nodeDrift(name, 'node', `${name} added`)];
+  if (!old) return [nodeChange(name, 'node', `${name} added`)];
   if (machineDigest(before, old) === machineDigest(after, now)) return [];
-  const versionChange = (label: string, key: 'talos' | 'kubernetes'): Drift[] => {
+  const versionChange = (label: string, key: 'talos' | 'kubernetes'): NodeChange[] => {
     const [from, to] = [old.release[key], now.release[key]];
-    return from === to ? [] : [nodeDrift(name, 'release', `${label} ${from} -> ${to}`, from, to)];
+    return from === to ? [] : [nodeChange(name, 'release', `${label} ${from} -> ${to}`, from, to)];
   };
-  const drifts = [...versionChange('Talos', 'talos'), ...versionChange('Kubernetes', 'kubernetes')];
+  const changes = [...versionChange('Talos', 'talos'), ...versionChange('Kubernetes', 'kubernetes')];
   if (old.installer !== now.installer)
-    drifts.push(nodeDrift(name, 'image', 'new installer', old.installer, now.installer));
+    changes.push(nodeChange(name, 'image', 'new installer', old.installer, now.installer));
   else if (now.installer === undefined && schematicText(before, old.variant) !== schematicText(after, now.variant))
-    drifts.push(nodeDrift(name, 'image', 'new schematic'));
+    changes.push(nodeChange(name, 'image', 'new schematic'));
   if (hasSecureBoot(before, old.variant) !== hasSecureBoot(after, now.variant))
-    drifts.push(nodeDrift(name, 'hardware', 'Secure Boot changed'));
-  return drifts.length > 0 ? drifts : [nodeDrift(name, 'configuration', 'other settings or hardware')];
+    changes.push(nodeChange(name, 'hardware', 'Secure Boot changed'));
+  return changes.length > 0 ? changes : [nodeChange(name, 'configuration', 'other settings or hardware')];
 }

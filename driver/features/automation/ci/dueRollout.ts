@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { readableStack, type Project } from '../../../engine/project/project';
 import { StackNote } from '../../../engine/state/stackNote';
 import { readState } from '../../../engine/state/state';
+import { differenceText } from '../../../plan/drift/differenceText';
 import { stackStatus, type StackStatus } from '../../../plan/stackStatus';
 import { namesInProgress } from '../../../rollout/methods/nodesInProgress';
 import { runEvents, runIds } from '../../../run/eventLog';
@@ -58,7 +59,7 @@ async function reasonIn(project: Project): Promise<string | undefined> {
   const status = await stackStatus(stack);
   const reason = reasonToRoll(status);
   if (reason !== undefined) return reason;
-  const waiting = await waitingText(project, config, status.drifts);
+  const waiting = await waitingText(project, config, status.edits);
   await reportWaiting(project, waiting);
   if (waiting !== undefined) {
     addSummary(markdownBlock(waiting));
@@ -69,16 +70,16 @@ async function reasonIn(project: Project): Promise<string | undefined> {
 
 export function reasonToRoll({
   nodes,
-  drifts,
+  edits,
   state,
-}: Pick<StackStatus, 'nodes' | 'drifts' | 'state'>): string | undefined {
+}: Pick<StackStatus, 'nodes' | 'edits' | 'state'>): string | undefined {
   const [inProgress] = namesInProgress(state.lease);
   if (inProgress !== undefined) return `${inProgress} is out of service`;
   // A node that is down has unknown versions.
   const ready = nodes.filter(({ name }) => state.nodes.some((node) => node.name === name && node.ready));
   const reasons = ready.flatMap(({ name, role }) => {
-    const due = drifts.filter((drift) => drift.node === name && startsWithoutWindow(drift, role));
-    return due.length > 0 ? [`${name}: ${due.map(({ text }) => text).join('; ')}`] : [];
+    const due = edits.filter((edit) => edit.node === name && startsWithoutWindow(edit, role));
+    return due.length > 0 ? [`${name}: ${due.map(differenceText).join('; ')}`] : [];
   });
   return reasons[0];
 }

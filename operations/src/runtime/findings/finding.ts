@@ -2,6 +2,7 @@ import { pick } from 'es-toolkit/object/pick';
 import { uniqBy } from 'es-toolkit/array/uniqBy';
 import { listed, PreconditionFailed } from '../errors.js';
 import type { CauseKind, SystemLayer } from './causeKinds.js';
+import type { NodeDifference } from './difference.js';
 import type { BlockerCode, FindingCode } from './findingCodes.js';
 import type { NextAction } from './remedy.js';
 import type { FindingSubject } from './subject.js';
@@ -52,6 +53,8 @@ export interface Finding {
   workload?: string;
   /** The node that does not work, if the advice is to fix or replace it. */
   brokenNode?: string;
+  /** Only if a node differs from the stack file, although no one has edited that file. */
+  difference?: NodeDifference;
   /** Only for a change that was made outside of prox-ops. */
   ways?: Ways;
   /** Only for such a change: the code of the rule that would refuse its effect. */
@@ -129,7 +132,10 @@ export function findingsAbout(topic: Topic): Makers {
 }
 
 /** A finding in JSON, in the event log and for programs of users. */
-export interface PublishedFinding extends Omit<Finding, 'code' | 'subject' | 'refusedAs' | 'message' | 'cause'> {
+export interface PublishedFinding extends Omit<
+  Finding,
+  'code' | 'subject' | 'difference' | 'refusedAs' | 'message' | 'cause'
+> {
   message?: string;
   expected: string;
   found: string;

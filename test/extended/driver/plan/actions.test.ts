@@ -5,8 +5,10 @@ import { ProxmoxClient, ProxmoxError } from '@prox-ops/operations/clients/proxmo
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { handOver, protectDisk, refuseDetachedDisks } from '@prox-ops/operations/dataDisk/handOver';
 import { provideDataDisk } from '@prox-ops/operations/dataDisk/provide';
+import { causesOf } from '@prox-ops/operations/diagnosis/causes';
 import type { Api } from '@prox-ops/operations/dataDisk/holder';
 import { refuseImpossibleVm } from '@prox-ops/operations/lifecycle/possibleVm';
+import type { CauseKind } from '@prox-ops/operations/runtime/findings/causeKinds';
 import type { WayOut } from '@prox-ops/operations/runtime/findings/finding';
 import type { Step } from '@prox-ops/operations/step/step';
 import { saveDataDisk } from '@prox-ops/operations/storageSteps/dataDisks';
@@ -14,13 +16,12 @@ import { OPTION_KINDS } from '@prox-ops/operations/vmOptions/optionTable';
 import { VM_TYPE } from '../../../../driver/engine/state/state';
 import { actionFor, type ActionId, ACTIONS } from '../../../../driver/plan/drift/actions';
 import { findManualChanges } from '../../../../driver/plan/drift/manualChanges';
-import type { Drift } from '../../../../driver/plan/drift/drift';
-import { manualChangeFindings } from '../../../../driver/plan/drift/findings';
+import type { ManualChange } from '../../../../driver/plan/drift/manualChange';
 import { manualHostPartChanges } from '../../../../driver/plan/drift/hostParts';
 import { findingsOfPlan } from '../../../../driver/plan/drift/inTheWay';
 import { readVm } from '../../../../driver/plan/drift/readVm';
 import type { Readers, Sides } from '../../../../driver/plan/drift/sides';
-import { diagnoseDrifts } from '../../../../driver/plan/drift/outages';
+import { inRepairOrder, nodesThatAreOff, withObstacles } from '../../../../driver/plan/drift/repairOrder';
 import { compareVm } from '../../../../driver/plan/machines/vm';
 import type { PlannedNode } from '../../../../driver/plan/rollPlan';
 import { differenceLines } from '../../../../driver/show/differences';
@@ -100,7 +101,7 @@ describe('what an owner does in Proxmox', () => {
     return readFacts(clients as never, { members, leaseNamespace: '' }, { kubernetes: { value: [ready] } });
   }
 
-  async function compare(): Promise<{ drifts: Drift[]; sides: Map<string, Sides>; unread: [] }> {
+  async function compare(): Promise<{ manualChanges: ManualChange[]; sides: Map<string, Sides>; unread: [] }> {
     const release = { ...wanted.release, schematic: 'abc' };
     const recorded = {
       node: target,
@@ -117,11 +118,12 @@ describe('what an owner does in Proxmox', () => {
     const sources = { config, encrypted: [], others: [], ofImage: undefined, next: undefined };
     const changes = findManualChanges(sources, sides);
     const ofHosts = await manualHostPartChanges(proxmox, state, site, [sides]);
-    const { drifts } = diagnoseDrifts(await factsOf('worker'), { changes, ofHosts, shown: true }, [node]);
-    return { drifts, sides: new Map([[node, sides]]), unread: [] };
+    const off = nodesThatAreOff(causesOf(withObstacles(await factsOf('worker'), [...changes, ...ofHosts])));
+    const manualChanges = inRepairOrder([...changes, ...ofHosts, ...off]);
+    return { manualChanges, sides: new Map([[node, sides]]), unread: [] };
   }
 
-  const adviceOf = ({ ways }: Drift): WayOut => (ways?.keep?.command ? ways.keep : ways!.undo);
+  const adviceOf = ({ ways }: ManualChange): WayOut => (ways?.keep?.command ? ways.keep : ways.undo);
 
   /** The commands of prox-ops need a cluster, so this does only their part in Proxmox. */
   async function follow(way: WayOut): Promise<void> {
@@ -138,10 +140,10 @@ describe('what an owner does in Proxmox', () => {
   }
 
   const unprotect = `qm set ${HOLDER} --protection 0`;
-  const WITH_COMMANDS: [ActionId, code: string, ...done: string[]][] = [
-    ['stop', 'vm-down', `qm stop ${vmId}`],
-    ['pause', 'vm-down', `qm suspend ${vmId}`],
-    ['hibernate', 'vm-down', `qm suspend ${vmId} --todisk`],
+  const WITH_COMMANDS: [ActionId | CauseKind, code: string, ...done: string[]][] = [
+    ['vm stopped', 'vm-down', `qm stop ${vmId}`],
+    ['vm paused', 'vm-down', `qm suspend ${vmId}`],
+    ['vm hibernates', 'vm-down', `qm suspend ${vmId} --todisk`],
     ['rename', 'vm-renamed', `qm set ${vmId} --name photos`],
     ['uuid', 'vm-uuid-changed', `qm set ${vmId} --smbios1 uuid=11111111-2222-3333-4444-555555555555`],
     ['uuid', 'vm-uuid-changed', `qm set ${vmId} --name photos --smbios1 uuid=11111111-2222-3333-4444-555555555555`],
@@ -150,7 +152,7 @@ describe('what an owner does in Proxmox', () => {
     ['protect', 'vm-protected', `qm set ${vmId} --protection 1`],
     ['lock', 'vm-locked', `qm set ${vmId} --lock snapshot`],
     ['snapshot', 'vm-has-snapshots', `qm snapshot ${vmId} monday`],
-    ['rollback', 'vm-down', `qm snapshot ${vmId} monday`, `qm rollback ${vmId} monday`],
+    ['vm stopped', 'vm-down', `qm snapshot ${vmId} monday`, `qm rollback ${vmId} monday`],
     ['move-data-disk', 'data-disk-unprotected', `qm disk move ${vmId} scsi1 vms-ceph`],
     ['move-data-disk', 'data-disk-unprotected', `qm disk move ${vmId} scsi1 vms-ceph --delete`],
     [
@@ -196,12 +198,15 @@ describe('what an owner does in Proxmox', () => {
   for (const [action, code, ...done] of WITH_COMMANDS)
     it(`is named, and its advice leads back to a whole node with its data: ${done.join('; ')}`, async () => {
       await run(...done);
-      let { drifts } = await compare();
-      assert.deepEqual([drifts[0]?.action, manualChangeFindings(drifts)[0]?.code], [action, code]);
-      for (let round = 1; drifts[0]; round++) {
-        assert.ok(round <= 3, `the advice goes in circles: ${JSON.stringify(drifts)}`);
-        await follow(adviceOf(drifts[0]));
-        ({ drifts } = await compare());
+      let { manualChanges } = await compare();
+      assert.deepEqual(
+        [manualChanges[0]?.action ?? manualChanges[0]?.cause?.kind, manualChanges[0]?.code],
+        [action, code],
+      );
+      for (let round = 1; manualChanges[0]; round++) {
+        assert.ok(round <= 3, `the advice goes in circles: ${JSON.stringify(manualChanges)}`);
+        await follow(adviceOf(manualChanges[0]));
+        ({ manualChanges } = await compare());
       }
       assert.deepEqual([photos(), lab.cluster.running(vmId)], ['all', true]);
     });
@@ -218,16 +223,16 @@ describe('what an owner does in Proxmox', () => {
       vmstatestorage: 'a',
     };
     Object.assign(lab.cluster.site.vms.find(vmId)!.config, written);
-    assert.deepEqual((await compare()).drifts, []);
+    assert.deepEqual((await compare()).manualChanges, []);
   });
 
   it('advises to stop a restored copy, unless it may be the VM that a newer state has', async () => {
     const { byHand } = lab.cluster;
     byHand.restore(byHand.backup(vmId), { vmid: 301, host });
     await run('qm start 301');
-    assert.deepEqual(adviceOf((await compare()).drifts[0]!).command, ['qm', 'stop', '301']);
+    assert.deepEqual(adviceOf((await compare()).manualChanges[0]!).command, ['qm', 'stop', '301']);
     await run(`qm stop ${vmId}`, `qm destroy ${vmId}`);
-    const { command, text } = adviceOf((await compare()).drifts[0]!);
+    const { command, text } = adviceOf((await compare()).manualChanges[0]!);
     assert.deepEqual([command, /state is too old/.test(text)], [undefined, true]);
   });
 
@@ -249,7 +254,7 @@ describe('what an owner does in Proxmox', () => {
     for (const guard of [handOver, refuseDetachedDisks])
       await assert.rejects(guard(writer, user), { message: /virtio1/, next: /qm reboot/ });
     await run(`qm reboot ${vmId}`);
-    assert.ok((await compare()).drifts.some(({ action }) => action === 'unused-disk'));
+    assert.ok((await compare()).manualChanges.some(({ action }) => action === 'unused-disk'));
   });
 
   it('keeps a moved data disk when its node is removed or the cluster is destroyed', async () => {
@@ -267,8 +272,8 @@ describe('what an owner does in Proxmox', () => {
 
   it('finds the disk of a deleted holder again', async () => {
     lab.cluster.byHand.remove(HOLDER, { keepDisks: true });
-    await follow(adviceOf((await compare()).drifts[0]!));
-    assert.deepEqual([(await compare()).drifts, photos()], [[], 'all']);
+    await follow(adviceOf((await compare()).manualChanges[0]!));
+    assert.deepEqual([(await compare()).manualChanges, photos()], [[], 'all']);
   });
 
   it('advises restore-disk instead of a start for a VM that was restored with its data disk', async () => {
@@ -276,22 +281,18 @@ describe('what an owner does in Proxmox', () => {
     const backup = byHand.backup(vmId);
     byHand.stop(vmId);
     byHand.restore(backup, { vmid: vmId, host, force: true });
-    const { drifts } = await compare();
+    const { manualChanges } = await compare();
     const command = ['prox-ops', 'restore-disk', node, '--from', String(vmId)];
     assert.deepEqual(
-      drifts.map(adviceOf).map((way) => way.command),
+      manualChanges.map(adviceOf).map((way) => way.command),
       [command, command],
     );
   });
 
   it('replaces one of several control planes that was rolled back, unless its etcd runs', async () => {
     const advised = async (etcdStatus: () => Promise<object>): Promise<unknown[]> => {
-      const { drifts } = diagnoseDrifts(
-        await factsOf('controlplane', etcdStatus),
-        { changes: [], ofHosts: [], shown: true },
-        [node],
-      );
-      return drifts.map((drift) => adviceOf(drift).command?.join(' '));
+      const manualChanges = nodesThatAreOff(causesOf(await factsOf('controlplane', etcdStatus)));
+      return manualChanges.map((drift) => adviceOf(drift).command?.join(' '));
     };
     const fails = (): Promise<never> => Promise.reject(new TalosError('unreachable', 'no etcd'));
     await run(`qm snapshot ${vmId} monday`);
@@ -308,7 +309,7 @@ describe('what an owner does in Proxmox', () => {
       `qm stop ${vmId}`,
       `qm disk move ${vmId} scsi1 --target-vmid ${lab.cluster.byHand.create({ name: 'nas', host })}`,
     );
-    const findings = manualChangeFindings((await compare()).drifts);
+    const findings = (await compare()).manualChanges;
     assert.deepEqual(
       findings.map(({ code }) => code),
       ['data-disk-missing', 'vm-down'],
@@ -321,12 +322,12 @@ describe('what an owner does in Proxmox', () => {
       const { byHand, site } = lab.cluster;
       site.volumes.free(site.volumes.get(VOLUME, host));
       for (const id of lost) byHand.remove(id);
-      const { text, command } = adviceOf((await compare()).drifts[0]!);
+      const { text, command } = adviceOf((await compare()).manualChanges[0]!);
       assert.equal(command, undefined);
       for (const line of /empty disk, run on \w+: (.*)/.exec(text)?.[1]?.split(' && ') ?? [])
         await lab.cluster.console.run(line.replaceAll("'", '').split(' '), host);
       assert.deepEqual(
-        (await compare()).drifts.map(({ of }) => of),
+        (await compare()).manualChanges.map(({ difference }) => difference.of),
         ['power'],
       );
       if (!lost.includes(vmId)) assert.equal(await handOver(writer, user), VOLUME);
@@ -334,9 +335,9 @@ describe('what an owner does in Proxmox', () => {
 
   it('copies a VM that was converted to a template before it frees its id', async () => {
     await run(`qm stop ${vmId}`, `qm template ${vmId}`);
-    const { drifts } = await compare();
-    assert.equal(manualChangeFindings(drifts)[0]?.code, 'vm-converted');
-    const { first = [], command = [] } = adviceOf(drifts[0]!);
+    const { manualChanges } = await compare();
+    assert.equal(manualChanges[0]?.code, 'vm-converted');
+    const { first = [], command = [] } = adviceOf(manualChanges[0]!);
     assert.deepEqual(
       [...first, command].map(([, verb]) => verb),
       ['clone', 'set', 'destroy', 'restore-disk', 'roll'],
@@ -346,7 +347,7 @@ describe('what an owner does in Proxmox', () => {
   it('gives no command for another VM that has got its id', async () => {
     lab.cluster.byHand.remove(vmId);
     lab.cluster.byHand.create({ name: 'nas', vmid: vmId, host });
-    const findings = manualChangeFindings((await compare()).drifts);
+    const findings = (await compare()).manualChanges;
     assert.deepEqual(
       findings.map(({ code, ways }) => [code, ways?.undo.command]),
       [['vm-uuid-changed', undefined]],
@@ -355,7 +356,7 @@ describe('what an owner does in Proxmox', () => {
 
   it('keeps a larger data disk with its size', async () => {
     await run(`qm disk resize ${vmId} scsi1 +5G`);
-    const [finding] = manualChangeFindings((await compare()).drifts);
+    const [finding] = (await compare()).manualChanges;
     const edits = [{ key: `nodes.${node}.hardware.dataDisk`, value: SIZE + 5 }];
     assert.deepEqual([finding?.code, finding?.ways?.keep?.edits], ['data-disk-grown', edits]);
   });
@@ -369,7 +370,7 @@ describe('what an owner does in Proxmox', () => {
       );
     assert.deepEqual([severities('replace'), severities('reboot')], [['blocker'], ['warning']]);
     assert.deepEqual(
-      [compared.drifts[0]?.action, adviceOf(compared.drifts[0]!).command?.[2]],
+      [compared.manualChanges[0]?.action, adviceOf(compared.manualChanges[0]!).command?.[2]],
       ['unknown', '--replace'],
     );
   });

@@ -84,7 +84,7 @@ export class PastingOwner implements Belongings {
   /** Undefined if nothing is wrong. Edits that wait for a rollout are not wrong. */
   private async troubleInStatus(): Promise<string | undefined> {
     const { status, situation, printed } = await this.site.readStatus();
-    const isWhole = status && !situation && !status.causes?.length && !status.drifts.some(({ ways }) => ways);
+    const isWhole = status && !situation && !status.causes?.length && status.manualChanges.length === 0;
     return isWhole ? undefined : `$ status\n${printed.replace(/^[┌│├└].*\n/gm, '')}`;
   }
 

@@ -6,7 +6,7 @@ import type { StackConfig } from '../../config/schema';
 import { migrateAdoptedVms, releaseInState } from './adoptedVms';
 import { openStack, type Project, readableStack } from '../engine/project/project';
 import { nestedSecrets } from '../engine/access/stackSecrets';
-import { readState, type StackState, VM_TYPE } from '../engine/state/state';
+import { type StackState, VM_TYPE } from '../engine/state/state';
 import { SECRETS_TYPE } from '../engine/state/stateEntries';
 import { inputsOf } from '../engine/vms/appliedVm';
 import { appliedConfiguration } from '../plan/machines/compare';
@@ -15,13 +15,14 @@ import { configurationsOf } from '../plan/machines/render';
 import { warn } from '../../tools/print';
 import { Blocked } from '../run/exit';
 import { differenceLines } from '../show/differences';
-import { type StackFileEdit, stackConfig, writeIfValid } from '../stack/stackFile';
+import { type StackFileEdit, writeIfValid } from '../stack/stackFile';
 import { keepingLayout } from '../stack/keepLayout';
 import { withStackFileLock } from '../stack/stackFileLock';
 import { oneLine } from '../plan/machines/shown';
 import { endOfHolds, type EndOfHolds } from './endHolds';
 import type { Deviation } from '../features/adopt/findings';
 import { valuesIn } from '../features/adopt/write';
+import { StackView } from '../engine/view';
 
 export interface FinishedAdoption extends EndOfHolds {
   nodes: string[];
@@ -45,7 +46,10 @@ export function finishAdoption(project: Project, dryRun: boolean): Promise<Finis
 
 async function finish(project: Project, dryRun: boolean): Promise<FinishedAdoption> {
   const stack = readableStack(project);
-  const [config, state, plaintexts] = await Promise.all([stackConfig(stack), readState(stack), nestedSecrets(stack)]);
+  const [{ config, state }, plaintexts] = await Promise.all([
+    new StackView(stack).configAndState(),
+    nestedSecrets(stack),
+  ]);
   const nodes = awaitingAdoption(config);
   const unfinished = nodes.filter((name) => state.isUnfinished(name));
   if (unfinished.length > 0)

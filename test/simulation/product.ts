@@ -1,4 +1,6 @@
 import { join } from 'node:path';
+import type { StackView } from '../../driver/engine/view';
+import type { ReadableStack } from '../../driver/engine/state/directRead';
 
 /** The checkout. The simulation itself is also compiled, to another folder. */
 export const ROOT = join(require.resolve('@prox-ops/operations/package.json'), '../..');
@@ -13,6 +15,7 @@ interface Product {
   'build/driver/cli/commands/planOptions': typeof import('../../driver/cli/commands/planOptions');
   'build/driver/cli/commands/restoreDisk': typeof import('../../driver/cli/commands/restoreDisk');
   'build/driver/plan/drift/actions': typeof import('../../driver/plan/drift/actions');
+  'build/driver/engine/view': typeof import('../../driver/engine/view');
   'build/driver/engine/state/state': typeof import('../../driver/engine/state/state');
   'build/driver/cli/commands/status': typeof import('../../driver/cli/commands/status');
   'build/driver/cli/commands/verify': typeof import('../../driver/cli/commands/verify');
@@ -72,4 +75,9 @@ interface Product {
 export function product<K extends keyof Product>(module: K): Product[K] {
   // eslint-disable-next-line @typescript-eslint/no-require-imports -- a compiled module: the path is in the type
   return require(join(ROOT, module)) as Product[K];
+}
+
+/** A new view of a stack, which notices the updates and repairs of the compiled product. */
+export function viewOf<S extends ReadableStack>(stack: S): StackView<S> {
+  return new (product('build/driver/engine/view').StackView)(stack);
 }

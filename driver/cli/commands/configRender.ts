@@ -3,7 +3,7 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { namedBackend } from '../../engine/project/backend';
 import { readableStack } from '../../engine/project/project';
 import { nestedSecrets } from '../../engine/access/stackSecrets';
-import { readState, StackState } from '../../engine/state/state';
+import { StackState } from '../../engine/state/state';
 import { provideTalosctl } from '../../engine/access/talosctl';
 import { NoState } from '../../engine/state/unreadableState';
 import { previewRollbacks } from '../../features/backup/rollbacks';
@@ -12,8 +12,8 @@ import { yamlDocument } from '../../plan/machines/shown';
 import { shownConfiguration } from '../../plan/machines/whole';
 import { CommandError } from '../../run/exit';
 import { newSecrets } from '../../stack/renderMachine';
-import { stackConfig } from '../../stack/stackFile';
 import { type CommonOptions, projectFrom } from './options';
+import { StackView } from '../../engine/view';
 
 /** `prox-ops config render NODE`: prints a node's machine configuration without its secrets. It asks no machine. */
 export async function configRenderCommand(name: string, options: CommonOptions): Promise<void> {
@@ -22,13 +22,14 @@ export async function configRenderCommand(name: string, options: CommonOptions):
   // A stack file that was only copied here has no state yet.
   const hasState = namedBackend(project.directory) !== undefined;
   if (hasState) await previewRollbacks(project, stack);
-  const config = await stackConfig(stack);
+  const view = new StackView(stack);
+  const config = await view.config();
   const names = Object.keys(config.nodes);
   if (!names.includes(name))
     throw new CommandError(`The stack file has no node ${name}. Its nodes are ${named(names, Infinity)}.`);
   const unbuilt = new StackState({ version: 3, deployment: {} });
   const [state, plaintexts] = await Promise.all([
-    hasState ? readState(stack).catch(onError([NoState], () => unbuilt)) : unbuilt,
+    hasState ? view.state().catch(onError([NoState], () => unbuilt)) : unbuilt,
     nestedSecrets(stack),
     provideTalosctl(),
   ]);

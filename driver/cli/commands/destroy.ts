@@ -49,7 +49,7 @@ export interface DestroyCommandOptions extends RunOptions {
 
 /** `prox-ops destroy`: deletes the whole cluster but keeps the Talos secrets, so that it can be rebuilt. */
 export async function destroyCommand(options: DestroyCommandOptions): Promise<ExitCode> {
-  const { project, stack, config } = await openWithConfig(options);
+  const { project, stack, view, config } = await openWithConfig(options);
   const { name } = config.cluster;
   const deletesSecrets = shouldDeleteSecrets(process.env, name, options.loseSecrets);
   const held = await heldSecrets(stack);
@@ -60,7 +60,7 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
   const show = options.json === true ? warn : say;
   if (options.secretsCopy !== undefined && options.recipient === undefined && !deletesSecrets)
     await checkExisting(held, resolve(options.secretsCopy));
-  await refuseRunningMachines(stack);
+  await refuseRunningMachines(stack, await view.state());
   const teardown = await planTeardown(stack, config);
   const { scope } = teardown;
   const machines = await shownMachines(stack, teardown);
@@ -95,7 +95,7 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
   const folder = snapshotFolder(project.directory, config.rollout.snapshotDirectory);
   // Without the Talos secrets, a snapshot is useless.
   const acceptsLoss = options.loseEtcd === true || deletesSecrets;
-  const etcd = await safeguardEtcd(stack, config, { machines, folder, earlier, acceptsLoss });
+  const etcd = await safeguardEtcd(stack, config, { state: teardown.state, machines, folder, earlier, acceptsLoss });
   if (options.yes !== true) show(etcd.lines.join('\n'));
   if (!(await confirmed(`Destroy the cluster ${name}?`, name, options.yes))) return ExitCode.interrupted;
   const consents: Consents = {
@@ -106,6 +106,7 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
     destroyCluster({
       project,
       stack,
+      view,
       config,
       session,
       held,
@@ -153,8 +154,8 @@ async function destroyCluster(run: Run): Promise<{ done: string }> {
   const left = scope.kept.filter(({ why }) => why !== 'the Talos secrets');
   for (const { urn, why } of left) log.notice(splitUrn(urn).name, `It was not deleted: ${ended(why)}`);
   if (left.length > 0) return failWithLeftovers(left.length, unreachableHosts);
-  if (deletesSecrets && hasProxmox(config)) await removeOwnershipTags(stack);
-  if (deletesSecrets) await deleteSecrets(stack, log.reconciled);
+  if (deletesSecrets && hasProxmox(config)) await removeOwnershipTags(run.view);
+  if (deletesSecrets) await deleteSecrets(run.view, log.reconciled);
   else if (held) await checkSecretsKept(stack, held);
   if (deletesSecrets) record.remove();
   const again = etcd.snapshot

@@ -3,9 +3,9 @@ import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../../config/schema';
 import { CommandError } from '../../run/exit';
-import { stackConfig } from '../../stack/stackFile';
 import { claimStack } from '../../engine/project/copies';
 import { findProject, openStack, type Project } from '../../engine/project/project';
+import { StackView } from '../../engine/view';
 
 /** Options of every command. */
 export interface CommonOptions {
@@ -38,12 +38,15 @@ export interface OpenedStack {
   project: Project;
   stack: Stack;
   config: StackConfig;
+  /** The command's first pass. */
+  view: StackView<Stack>;
 }
 
 export async function openWithConfig(options: CommonOptions): Promise<OpenedStack> {
   const project = projectFrom(options);
   const stack = await openStack(project);
-  return { project, stack, config: await stackConfig(stack) };
+  const view = new StackView(stack);
+  return { project, stack, view, config: await view.config() };
 }
 
 /** The files of `--out`. Their extensions select the format. @throws CommandError for an unknown one. */

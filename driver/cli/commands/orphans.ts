@@ -17,10 +17,10 @@ export interface OrphansCommandOptions extends RunOptions {
 
 /** `prox-ops orphans`: lists leftovers of this stack that no VM uses; --delete deletes proven orphans. */
 export async function orphansCommand(options: OrphansCommandOptions): Promise<ExitCode> {
-  const { project, stack, config } = await openWithConfig(options);
+  const { project, stack, view, config } = await openWithConfig(options);
   const exclusive = checkedStorages(options.exclusive, config);
   const surveyed = { stack, config, directory: project.directory, exclusive };
-  const found = await surveyLeftovers(surveyed);
+  const found = await surveyLeftovers(surveyed, await view.state());
   // With --delete and --json, standard output has only the events of the run.
   if (options.json === true && options.delete === true) warn(surveyText(found, new Date()));
   else sayResult(options, found, surveyText(found, new Date()));

@@ -1,10 +1,10 @@
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { sayResult } from '../../../tools/print';
 import { readableStack } from '../../engine/project/project';
-import { readState } from '../../engine/state/state';
 import { pauseNote } from '../../rollout/guards/pause';
 import { actor } from '../../run/actor';
 import { projectFrom, type CommonOptions } from './options';
+import { StackView } from '../../engine/view';
 
 export interface PauseOptions extends CommonOptions {
   reason?: string;
@@ -15,7 +15,7 @@ export interface PauseOptions extends CommonOptions {
 export async function pauseCommand(options: PauseOptions): Promise<void> {
   const project = projectFrom(options);
   // With the address of another backend, the note would reach no run.
-  await readState(readableStack(project));
+  await new StackView(readableStack(project)).state();
   const { reason, clear = false } = options;
   const pause = clear ? undefined : { by: actor().name, at: new Date().toISOString(), reason };
   await pauseNote(project).write({ pause });

@@ -13,7 +13,7 @@ import { RecordFile, type RebuildRecord } from '../../features/rebuild/record';
 import { chooseSnapshot, describeSnapshot, type ChosenSnapshot } from '../../features/rebuild/snapshot';
 import { PlannedFiles } from '../../features/automation/applied/plannedFiles';
 import { inSession, reconcileFirst } from '../inSession';
-import { readState, type StackState } from '../../engine/state/state';
+import type { StackState } from '../../engine/state/state';
 import { refuseBeforePreview } from '../../rollout/guards/blockers';
 import { requireAddOnFiles } from '../../stack/firstBuildFiles';
 import { fingerprint } from '../../features/secrets/bundle';
@@ -42,12 +42,12 @@ export interface RebuildCommandOptions extends RunOptions, PolicyOptions {
 
 /** `prox-ops rebuild`: rebuilds a destroyed cluster with the same secrets, so that old credentials stay valid. */
 export async function rebuildCommand(options: RebuildCommandOptions): Promise<ExitCode> {
-  const { project, stack, config } = await openWithConfig(options);
+  const { project, stack, view, config } = await openWithConfig(options);
   const held = await requireSecrets(stack);
   const { secretsCopy } = options;
   if (secretsCopy !== undefined) mustBeSame(secretsCopy, await copyFrom(secretsCopy, options), held.bundle);
   const record = new RecordFile(project.directory, stack.name);
-  const state = await readState(stack);
+  const state = await view.state();
   const unfinished = record.read(fingerprint(held.bundle));
   const former = await formerCas(project).read();
   const snapshot = await snapshotFor(options, { config, held, state, unfinished, former });
@@ -80,7 +80,7 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
     doubts === ''
       ? ''
       : `A VM that an earlier run has made is deleted if the stack file now asks for another.${doubts}\n`;
-  const losses = await usersLossesOfRebuild(stack);
+  const losses = await usersLossesOfRebuild(stack, state);
   const ofUser = usersLossLines(losses).map((line) => `${line}\n`);
   if (!(await confirmed(mayLose + ofUser.join('') + question, name, options.yes))) return ExitCode.interrupted;
   return inSession({ project, stack, command: 'rebuild', options }, async (session) => {
@@ -93,8 +93,8 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
 }
 
 /** Only a stack that has resources of the user needs a preview before the confirmation. */
-async function usersLossesOfRebuild(stack: Stack): Promise<UsersLoss[]> {
-  if (!(await readState(stack)).wholeStack().some(isUsersObject)) return [];
+async function usersLossesOfRebuild(stack: Stack, state: StackState): Promise<UsersLoss[]> {
+  if (!state.wholeStack().some(isUsersObject)) return [];
   const changes = new ChangeSet();
   // The state is not reconciled yet, so an interrupted rebuild may have left VMs and a lease.
   const run = { planOnly: true, acceptUsedIds: true, restoresEtcd: true };

@@ -8,7 +8,7 @@ import type { Release, StackConfig } from '../../../config/schema';
 import { sayResult } from '../../../tools/print';
 import { type Project, readableStack } from '../../engine/project/project';
 import { NoState } from '../../engine/state/unreadableState';
-import { NODE_READY_TYPE, readState, type StackState } from '../../engine/state/state';
+import { NODE_READY_TYPE, type StackState } from '../../engine/state/state';
 import { forgetRollback } from '../../features/backup/rollbacks';
 import { isTemporaryRun } from '../../features/backup/runMemory';
 import { Blocked, CommandError } from '../../run/exit';
@@ -19,6 +19,7 @@ import { readStackFile, setRelease } from '../../stack/stackFile';
 import { confirmed } from '../ask';
 import { releaseText, undoRelease } from '../../stack/undoRelease';
 import { projectFrom, type CommonOptions } from './options';
+import { StackView } from '../../engine/view';
 
 export interface ReleaseCommandOptions extends CommonOptions {
   kubernetes?: string;
@@ -33,7 +34,7 @@ export async function releaseCommand(talos: string | undefined, options: Release
   const project = projectFrom(options);
   if (options.undo === true) {
     if (talos !== undefined) throw new CommandError(`--undo takes no release. Leave out ${talos}, or --undo.`);
-    const running = runningReleases(await readState(readableStack(project)));
+    const running = runningReleases(await new StackView(readableStack(project)).state());
     const { kept, dropped } = await undoRelease(project.stackFile, running);
     const text = `The stack file no longer has the release with ${releaseText(dropped)}. It asks for ${releaseText(kept)} again.`;
     return sayResult(options, releaseJson(await readStackFile(project.stackFile), []), text);
@@ -118,7 +119,7 @@ async function releasesInUse(project: Project, release: Partial<Release>): Promi
   const wanted = active && { ...active, ...release };
   if (!inactive || [active, inactive].some((one) => isSameRelease(one, wanted))) return [];
   try {
-    return Object.values(runningReleases(await readState(readableStack(project))));
+    return Object.values(runningReleases(await new StackView(readableStack(project)).state()));
   } catch (error) {
     if (error instanceof NoState) return [];
     throw new Blocked(

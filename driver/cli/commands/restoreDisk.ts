@@ -5,21 +5,19 @@ import { keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { ended, named } from '@prox-ops/operations/runtime/words';
 import { plannedDrive, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
-import type { Stack } from '@pulumi/pulumi/automation';
 import { nextVm } from '../../../config/machines/vmHardware';
 import { planCluster } from '../../../config/plan';
-import type { StackConfig } from '../../../config/schema';
 import { appliedVm } from '../../engine/vms/appliedVm';
-import { plain } from '../../engine/state/deployment';
+import { plain, type StateEntry } from '../../engine/state/deployment';
 import { waitForStackLock } from '../../engine/pulumi/engine';
-import { DATA_DISK_TYPE, readState } from '../../engine/state/state';
+import { DATA_DISK_TYPE } from '../../engine/state/state';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
-import { stateEntries } from '../../features/secrets/held';
 import { confirmed } from '../ask';
 import { inSession } from '../inSession';
 import { openWithConfig, type RunOptions } from './options';
 import { ownerIn } from '../../engine/state/owner';
 import { proxmoxOf } from '../../engine/access/clients';
+import type { StackView } from '../../engine/view';
 
 export interface RestoreDiskOptions extends RunOptions {
   from: number;
@@ -28,8 +26,8 @@ export interface RestoreDiskOptions extends RunOptions {
 
 /** `prox-ops restore-disk NODE --from VMID`: gives a node the data disks of a VM that Proxmox has restored. */
 export async function restoreDiskCommand(node: string, options: RestoreDiskOptions): Promise<ExitCode> {
-  const { project, stack, config } = await openWithConfig(options);
-  const disks = await disksOf(stack, config, node, options);
+  const { project, stack, view, config } = await openWithConfig(options);
+  const disks = await disksOf(view, node, options);
   const { writer: api } = await proxmoxOf(stack, config);
   const [first] = await Promise.all(disks.map((disk) => checkRestoredDisk(api, disk))).catch(refuse);
   const { from } = options;
@@ -39,7 +37,7 @@ export async function restoreDiskCommand(node: string, options: RestoreDiskOptio
     await waitForStackLock(stack, log.reconciled, signal);
     for (const disk of disks)
       log.progress(`${keyOf(disk)} of ${node} is the restored disk: ${await giveDiskBack(api, disk).catch(refuse)}`);
-    const state = await readState(stack);
+    const state = await view.state();
     // A node with another host is replaced anyway, together with the others that have lost theirs.
     const hasMoved = state.joinedNodes().some(({ name, host }) => name === node && host !== disks[0]?.host);
     const replace = proxOps(hasMoved ? 'roll' : `roll --replace ${node}`);
@@ -56,11 +54,11 @@ export async function restoreDiskCommand(node: string, options: RestoreDiskOptio
 
 /** The disks that the command exchanges. @throws CommandError for a node or a disk that has none. */
 export async function disksOf(
-  stack: Stack,
-  config: StackConfig,
+  view: StackView,
   name: string,
   { from, disk: only }: Pick<RestoreDiskOptions, 'from' | 'disk'>,
 ): Promise<RestoredDisk[]> {
+  const config = await view.config();
   const nodes = planCluster(config).nodes.filter(({ dataDisks }) => dataDisks.length > 0);
   const node = nodes.find((one) => one.name === name);
   if (!node) {
@@ -72,11 +70,11 @@ export async function disksOf(
   const chosen = dataDisks.filter((disk) => only === undefined || keyOf(disk) === only);
   if (chosen.length === 0)
     throw new CommandError(`--disk: expected ${dataDisks.map(keyOf).join(' or ')}, found ${only}.`);
-  const resources = await stateEntries(stack);
-  const owner = ownerIn({ resources: () => resources });
-  const entries = resources.filter(({ type }) => type === DATA_DISK_TYPE);
+  const state = await view.state();
+  const owner = ownerIn(state);
+  const entries = (state.resources() as StateEntry[]).filter(({ type }) => type === DATA_DISK_TYPE);
   const recorded = entries.map(({ outputs }) => plain(outputs) as { order: DataDiskOrder; volume: string });
-  const applied = appliedVm(await readState(stack), name) ?? {};
+  const applied = appliedVm(state, name) ?? {};
   return chosen.map((disk) => {
     const own = recorded.filter(({ order }) => order.node === name && keyOf(order) === keyOf(disk));
     const known = own.find(({ order }) => order.host === host);

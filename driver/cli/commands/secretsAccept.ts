@@ -6,7 +6,6 @@ import { talosAccess } from '../../engine/access/access';
 import { clusterPorts } from '../../engine/access/ports';
 import { replaceCas } from '../../engine/repairs/repairs';
 import { decryptedOutputs, forgetOutputs } from '../../engine/access/stackSecrets';
-import { readState } from '../../engine/state/state';
 import { readTalosconfig } from '../../features/power/access';
 import { manualStartNotice } from '../../features/power/cluster';
 import { notRevoked, readRotation, replacedParts } from '../../features/secrets/accept';
@@ -27,8 +26,8 @@ const API_RESTART = 180_000;
 
 /** `prox-ops secrets accept`: lets the state take the CAs that `talosctl rotate-ca` has made. Changes no machine. */
 export async function secretsAcceptCommand(options: RunOptions & { talosconfig?: string }): Promise<ExitCode> {
-  const { project, stack, config } = await openWithConfig(options);
-  const [{ bundle: held }, state] = await Promise.all([requireSecrets(stack), readState(stack)]);
+  const { project, stack, view, config } = await openWithConfig(options);
+  const [{ bundle: held }, state] = await Promise.all([requireSecrets(stack), view.state()]);
   const { name: cluster } = config.cluster;
   const file = options.talosconfig;
   const talos = clusterPorts(stack).talos(file ? readTalosconfig(file, cluster, false) : await talosAccess(stack));

@@ -23,7 +23,7 @@ import { waitForFreeLock } from '../locks/wait';
 import { stackConfig, stackFileOf } from '../../stack/stackFile';
 import { linstorAccess } from '../../../config/addOns/linstorAccess';
 import { backendPorts, clusterPorts } from '../access/ports';
-import { migrationsIn, readState } from '../state/state';
+import { migrationsIn, readState, outdatingReads } from '../state/state';
 import type { NodePermission } from '@prox-ops/operations/runtime/contract/permission';
 import type { ConfirmedDeletions } from '@prox-ops/operations/runtime/contract/consent';
 import { keptFile } from '../../../config/reading/keptFiles';
@@ -109,9 +109,11 @@ export async function update(
   const withSettings = { ...options, run: mergedContext(own, options.run ?? {}), onEvent: dividedListener(options) };
   const asPreview = { ...withSettings, run: { ...withSettings.run, planOnly: true }, policyPacks: [] };
   await withLock(stack, onReconciled, async () => {
-    await refuseUnconfirmedUpdate(stack, options, (onEvent) => preview(stack, { ...asPreview, onEvent }));
+    await refuseUnconfirmedUpdate(await readState(stack), options, (onEvent) =>
+      preview(stack, { ...asPreview, onEvent }),
+    );
     await options.beforeUpdate?.();
-    await run(stack, withSettings, (given) => withoutExtraReads(stack).up(given));
+    await run(stack, withSettings, (given) => outdatingReads(stack, withoutExtraReads(stack).up(given)));
   });
 }
 
@@ -133,11 +135,11 @@ export async function destroy(
   { cluster, ...options }: UpdateOptions & { cluster?: string },
   onReconciled: (what: string) => void,
 ): Promise<void> {
-  const act: Act = (given) => withoutExtraReads(stack).destroy(given);
+  const act: Act = (given) => outdatingReads(stack, withoutExtraReads(stack).destroy(given));
   const variables = cluster === undefined ? {} : { [TEARDOWN]: cluster };
   const context = { ...options.run, ...(options.confirmedDeletions && { givenUp: options.confirmedDeletions }) };
   await withLock(stack, onReconciled, async () => {
-    await refuseUnconfirmedDestroy(stack, options);
+    refuseUnconfirmedDestroy(await readState(stack), options);
     await run(stack, { ...options, run: context, onEvent: dividedListener(options) }, act, variables);
   });
 }
@@ -298,7 +300,8 @@ export async function waitForStackLock(
   const store = await locksOf(stack);
   const { lockTimeout } = (await stackConfig(stack)).rollout;
   const { clock } = clusterPorts(stack);
-  await waitForFreeLock({ store, clock, ownership: ports.ownership, signal, timeout: lockTimeout * 1000, report });
+  const waiting = { store, clock, ownership: ports.ownership, signal, timeout: lockTimeout * 1000, report };
+  await outdatingReads(stack, waitForFreeLock(waiting));
 }
 
 /** The stack's locks, on every backend. */

@@ -4,8 +4,9 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { messageOf } from '../../run/exit';
 import { splitUrn } from '../../run/urn';
 import { type StateEntry, withKnownDependencies } from '../state/deployment';
-import { readState, RELEASE_TYPE } from '../state/state';
+import { RELEASE_TYPE } from '../state/state';
 import { changeEntries } from './repairs';
+import type { StackView } from '../view';
 
 const GITOPS_TYPE = 'prox-ops:addons:GitOps';
 
@@ -13,11 +14,11 @@ const GITOPS_TYPE = 'prox-ops:addons:GitOps';
  * Call it after a successful update of the whole stack. An add-on that this update has installed still has its resources in the
  * state. The next update would forget them, and until then each preview would show that as a change.
  */
-export async function recordInstalledAddOns(stack: Stack, report: (what: string) => void): Promise<void> {
+export async function recordInstalledAddOns(view: StackView<Stack>, report: (what: string) => void): Promise<void> {
   try {
-    const resources = (await readState(stack)).resources() as StateEntry[];
+    const resources = (await view.state()).resources() as StateEntry[];
     if (resources.some((entry) => installedBy(entry, resources).length > 0))
-      await changeEntries(stack, { report }, withInstalledAddOns);
+      await changeEntries(view.stack, { report }, withInstalledAddOns);
   } catch (error) {
     report(`the next update records that the add-ons are installed: ${messageOf(error)}`);
   }

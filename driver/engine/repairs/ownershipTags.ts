@@ -19,6 +19,7 @@ import { doomedVm, ownVms, witnessesOf } from '../vms/doomed';
 import { hasOwnershipTag, ownerIn } from '../state/owner';
 import { readState, type StackState, type StateResource, VM_TYPE } from '../state/state';
 import { type StateEditOptions, setInState } from '../state/stateChange';
+import type { StackView } from '../view';
 
 /**
  * Gives our ownership tag to the VMs, templates and holders that lack it, as far as a machine proves that they are
@@ -57,8 +58,8 @@ export async function addOwnershipTags(
  * other secrets no later build could use those disks.
  * @throws ProxmoxError.
  */
-export async function removeOwnershipTags(stack: Stack): Promise<void> {
-  const { api, owner } = await witnessesOf(stack, await readState(stack));
+export async function removeOwnershipTags(view: StackView<Stack>): Promise<void> {
+  const { api, owner } = await witnessesOf(view.stack, await view.state());
   for (const row of await machines(api)) {
     if (ownerByTag(tagsIn(row.tags), owner, row.vmid) !== 'ours') continue;
     const config = await readConfig(api, row);

@@ -4,9 +4,10 @@ import { isFromGuest, topProperty } from '../../../config/planner/vmProperties';
 import { messageOf } from '../../run/exit';
 import { ChangeSet } from '../pulumi/changes';
 import { editedOutputs, hasUnknown, type StateEntry } from '../state/deployment';
-import { readState, type StackState, VM_TYPE } from '../state/state';
+import { type StackState, VM_TYPE } from '../state/state';
 import { changeEntries } from './repairs';
 import { STACK_TYPE } from './unfinishedBuild';
+import type { StackView } from '../view';
 
 type Listener = (event: EngineEvent) => void;
 
@@ -17,11 +18,11 @@ type Listener = (event: EngineEvent) => void;
  * @param before the state right before the update.
  */
 export async function withoutReadBack(
-  stack: Stack,
-  before: StackState,
+  view: StackView<Stack>,
   { report, onEvent }: { report: (what: string) => void; onEvent: Listener | undefined },
   update: (onEvent: Listener) => Promise<void>,
 ): Promise<void> {
+  const before = await view.state();
   const changes = new ChangeSet();
   try {
     await update((event) => {
@@ -30,14 +31,14 @@ export async function withoutReadBack(
     });
   } finally {
     // The permission of the run still protects the VM, and the update may have left a node to finish.
-    await restoreOutputs(stack, before, changes, report).catch((error: unknown) =>
+    await restoreOutputs(view, before, changes, report).catch((error: unknown) =>
       report(`the state may keep manual changes that were made in Proxmox: ${messageOf(error)}`),
     );
   }
 }
 
 async function restoreOutputs(
-  stack: Stack,
+  view: StackView<Stack>,
   before: StackState,
   changes: ChangeSet,
   report: (what: string) => void,
@@ -55,11 +56,11 @@ async function restoreOutputs(
     const old = paths && previous.find(({ urn }) => urn === entry.urn);
     return old ? withPreviousOutputs(old, entry, paths.map(topProperty)) : entry;
   };
-  const now = await readState(stack);
+  const now = await view.state();
   // A write would drop the operations of a killed engine, which the next run needs.
   if (now.pendingOperations().length > 0) return;
   if ((now.resources() as StateEntry[]).some((entry) => restored(entry) !== entry))
-    await changeEntries(stack, { report }, (resources) => resources.map(restored));
+    await changeEntries(view.stack, { report }, (resources) => resources.map(restored));
 }
 
 /** @returns the same entry if the update knew all outputs of the stack. */

@@ -1,12 +1,12 @@
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
-import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
+import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { Blocked } from '../../run/exit';
 import { operationOf } from '../../run/phases';
 import { isUsersResource, splitUrn } from '../../run/urn';
 import { ChangeSet, isUsersChange, type ResourceChange } from '../pulumi/changes';
 import { hasUnknown, type StateEntry } from './deployment';
-import { readState } from './state';
+import type { StackState } from './state';
 import { isProviderEntry, isUsersEntry } from './usersEntries';
 
 /** A resource of the user's own program that a command deletes or replaces. */
@@ -73,21 +73,21 @@ export function lossesBeyond(losses: readonly UsersLoss[], allowed: readonly Use
  * @throws Blocked if it would lose one that was not confirmed.
  */
 export async function refuseUnconfirmedUpdate(
-  stack: Stack,
+  state: StackState,
   { targets, confirmedLosses }: Reach,
   preview: (onEvent: (event: EngineEvent) => void) => Promise<void>,
 ): Promise<void> {
   const isReached = ({ urn }: StateEntry): boolean =>
     targets?.some((target) => target === urn || target.includes('*')) ?? true;
-  if (!(await readState(stack)).wholeStack().filter(isUsersObject).some(isReached)) return;
+  if (!state.wholeStack().filter(isUsersObject).some(isReached)) return;
   const changes = new ChangeSet();
   await preview((event) => changes.add(event));
   refuseUnconfirmed(usersLosses(changes.all()), confirmedLosses);
 }
 
 /** The same for a destroy, which needs no preview. */
-export async function refuseUnconfirmedDestroy(stack: Stack, { targets, confirmedLosses }: Reach): Promise<void> {
-  const objects = (await readState(stack)).wholeStack().filter(isUsersObject);
+export function refuseUnconfirmedDestroy(state: StackState, { targets, confirmedLosses }: Reach): void {
+  const objects = state.wholeStack().filter(isUsersObject);
   const reached = objects.filter(({ urn }) => targets?.includes(urn) ?? true);
   refuseUnconfirmed(
     reached.map(({ urn }) => ({ urn, action: 'delete' })),

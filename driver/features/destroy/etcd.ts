@@ -10,7 +10,7 @@ import type { StackConfig } from '../../../config/schema';
 import { proxmoxOf } from '../../engine/access/clients';
 import { clusterPorts } from '../../engine/access/ports';
 import { credentialsIn } from '../../engine/repairs/unfinishedBuild';
-import { readState, type StackState } from '../../engine/state/state';
+import type { StackState } from '../../engine/state/state';
 import { doing } from '../../run/activity';
 import { Blocked, messageOf } from '../../run/exit';
 import { keepSnapshotsOutOfGit } from '../../run/outOfGit';
@@ -21,6 +21,7 @@ import type { NotedSnapshot, RebuildRecord } from '../rebuild/record';
 import type { VmOfState } from './machines';
 
 export interface SafeguardRequest {
+  state: StackState;
   machines: Pick<VmOfState, 'vmId' | 'found'>[];
   /** Where a new snapshot is saved. */
   folder: string;
@@ -44,9 +45,9 @@ export interface EtcdSafeguard {
 export async function safeguardEtcd(
   stack: Stack,
   config: StackConfig,
-  { machines, folder, earlier, acceptsLoss }: SafeguardRequest,
+  { state, machines, folder, earlier, acceptsLoss }: SafeguardRequest,
 ): Promise<EtcdSafeguard> {
-  const [state, plan] = [await readState(stack), planCluster(config)];
+  const plan = planCluster(config);
   // The stack file may have lost or renumbered a control plane that still runs.
   const known = [
     ...state.joinedNodes().filter(({ role }) => role === 'controlplane'),

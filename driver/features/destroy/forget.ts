@@ -4,7 +4,6 @@ import { privateFolder } from '@prox-ops/operations/runtime/files/privateFolder'
 import type { Stack } from '@pulumi/pulumi/automation';
 import { destroy } from '../../engine/pulumi/engine';
 import { unprotectSecrets } from '../../engine/repairs/repairs';
-import { readState } from '../../engine/state/state';
 import { withoutReferences, isUsersEntry } from '../../engine/state/usersEntries';
 import { StoppedBeforeChange } from '../../run/exit';
 import { isUsersResource, splitUrn } from '../../run/urn';
@@ -12,6 +11,7 @@ import { detachFromDeleted, selectResources } from './tearDown';
 import { fingerprint } from '../secrets/bundle';
 import { mustBeSame, readCopy, writeCopy } from '../secrets/copy';
 import type { HeldSecrets } from '../secrets/held';
+import type { StackView } from '../../engine/view';
 
 /** Deleting the Talos secrets needs this variable and the name of the cluster. */
 export const DESTROY_SECRETS = 'TALOS_DESTROY_SECRETS';
@@ -39,9 +39,10 @@ export function shouldDeleteSecrets(
 }
 
 /** Deletes the Talos secrets from the state. Call it only after the teardown. What that has left of the user's resources stays. */
-export async function deleteSecrets(stack: Stack, report: (what: string) => void): Promise<void> {
+export async function deleteSecrets(view: StackView<Stack>, report: (what: string) => void): Promise<void> {
+  const { stack } = view;
   await unprotectSecrets(stack, { report });
-  const entries = (await readState(stack)).wholeStack();
+  const entries = (await view.state()).wholeStack();
   const isSecrets = (urn: string): boolean =>
     splitUrn(urn).types.includes('prox-ops:talos:TalosSecrets') && !isUsersResource(urn);
   const free = entries.map((entry) => (isUsersEntry(entry) ? withoutReferences(entry, isSecrets, entries) : entry));

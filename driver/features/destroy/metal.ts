@@ -2,7 +2,7 @@ import { TalosError } from '@prox-ops/operations/clients/talos';
 import { resetCommand } from '@prox-ops/operations/node/metal';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { readState } from '../../engine/state/state';
+import type { StackState } from '../../engine/state/state';
 import { Blocked } from '../../run/exit';
 import { talosOf } from '../../engine/access/clients';
 
@@ -10,8 +10,8 @@ import { talosOf } from '../../engine/access/clients';
  * A teardown only forgets a node without a VM. Its pods and its etcd member would keep running, and nothing would manage them.
  * @throws Blocked while such a machine still belongs to the cluster and answers.
  */
-export async function refuseRunningMachines(stack: Stack): Promise<void> {
-  const nodes = (await readState(stack)).joinedNodes().filter(({ metal }) => metal);
+export async function refuseRunningMachines(stack: Stack, state: StackState): Promise<void> {
+  const nodes = state.joinedNodes().filter(({ metal }) => metal);
   if (nodes.length === 0) return;
   const talos = await talosOf(stack);
   const mayRun = (error: unknown): boolean =>

@@ -31,6 +31,8 @@ import { usersScope } from './usersResources';
 import { clusterPorts } from '../../engine/access/ports';
 
 export interface TeardownPlan {
+  /** From which it was made. */
+  state: StackState;
   machines: VmOfState[];
   /** For the event log, with the releases that they run. */
   nodes: RunNode[];
@@ -72,15 +74,17 @@ export async function planTeardown(stack: Stack, config: StackConfig): Promise<T
     kept: objects.filter(({ urn }) => !deleted.includes(urn)),
   };
   const dataVms = dataVmsIn(rows, config.cluster.name, ownerIn(state));
-  return { machines, nodes: runNodes(config, state), unreachableHosts, scope, ofUser, dataVms };
+  return { state, machines, nodes: runNodes(config, state), unreachableHosts, scope, ofUser, dataVms };
 }
 
 /**
  * The machines of a plan as the user must see them: with those whose creation was interrupted, and with those whose CAs
  * were rotated.
  */
-export async function shownMachines(stack: Stack, { machines, unreachableHosts }: TeardownPlan): Promise<VmOfState[]> {
-  const state = await readState(stack);
+export async function shownMachines(
+  stack: Stack,
+  { state, machines, unreachableHosts }: TeardownPlan,
+): Promise<VmOfState[]> {
   const [interruptedVms, rotated] = await Promise.all([
     unreachableHosts.length === 0 ? findInterruptedCreations(stack, state, { teardown: {} }) : [],
     otherCaFindings(stack, state),

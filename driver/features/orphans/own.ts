@@ -1,9 +1,8 @@
 import { diskHolderName } from '@prox-ops/operations/clients/diskSlots';
-import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster, stableUuid, templateName } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { nodeOfResource, splitUrn } from '../../run/urn';
-import { DATA_DISK_TYPE, IMAGE_TYPE, readState, VM_TYPE } from '../../engine/state/state';
+import { DATA_DISK_TYPE, IMAGE_TYPE, VM_TYPE, type StackState } from '../../engine/state/state';
 import { placeOf } from '../../../config/nodes/placement';
 import { BUILT_IN_VARIANTS, templateId, variantsWithIds } from '../../../config/nodes/variants';
 import { ownerIn } from '../../engine/state/owner';
@@ -39,9 +38,8 @@ export interface OwnedByStack {
   uuidOf: (node: string) => string;
 }
 
-export async function ownOf(stack: Stack, config: StackConfig, exclusive: readonly string[]): Promise<OwnedByStack> {
+export function ownOf(state: StackState, config: StackConfig, exclusive: readonly string[]): OwnedByStack {
   const { nodes, templates } = planCluster(config);
-  const state = await readState(stack);
   const resources = state.resources();
   // What the user's own program has made is no leftover either.
   const ofType = (wanted: string) =>

@@ -13,7 +13,7 @@ import { surveyLeftovers, type SurveyInput } from './survey';
 import { requireDeletable } from '@prox-ops/operations/deletion/refusal';
 import { NO_CONSENT } from '@prox-ops/operations/runtime/contract/consent';
 import { ownerIn } from '../../engine/state/owner';
-import { readState } from '../../engine/state/state';
+import { readState, type StackState } from '../../engine/state/state';
 import { proxmoxOf } from '../../engine/access/clients';
 
 /** Kubernetes nodes are removed last, because their UUIDs prove that the other records belong to this stack. */
@@ -24,8 +24,9 @@ export async function removeOrphans(surveyed: SurveyInput, listed: Leftover[], s
   const ordered = [...listed.filter(({ kind }) => kind !== LAST), ...listed.filter(({ kind }) => kind === LAST)];
   for (const leftover of ordered) {
     if (session.signal.aborted) return ExitCode.interrupted;
-    const now = await confirmOrphan(surveyed, leftover);
-    await remove(surveyed, now.target, session);
+    const state = await readState(surveyed.stack);
+    const now = await confirmOrphan(surveyed, state, leftover);
+    await remove(surveyed, state, now.target, session);
     const { kind, name, where, size, evidence } = now;
     const what = `deleted ${name}${where === '' ? '' : ` on ${where}`}${size === undefined ? '' : ` (${bytesText(size)})`}`;
     session.log.progress(`${what}, ${kind}: ${evidence}`);
@@ -36,9 +37,10 @@ export async function removeOrphans(surveyed: SurveyInput, listed: Leftover[], s
 /** @throws CommandError if it may have an owner now. It is not deleted, and neither are the following ones. */
 async function confirmOrphan(
   surveyed: SurveyInput,
+  state: StackState,
   leftover: Leftover,
 ): Promise<Leftover & { target: DeletionTarget }> {
-  const now = (await surveyLeftovers(surveyed, true)).leftovers.find((found) => isSameLeftover(found, leftover));
+  const now = (await surveyLeftovers(surveyed, state, true)).leftovers.find((found) => isSameLeftover(found, leftover));
   if (now?.target !== undefined) return { ...now, target: now.target };
   const why = now === undefined ? 'it no longer exists, or has an owner now' : now.evidence;
   throw new CommandError(
@@ -49,7 +51,12 @@ async function confirmOrphan(
 }
 
 /** @throws CommandError. */
-async function remove(surveyed: SurveyInput, target: DeletionTarget, session: RunSession): Promise<void> {
+async function remove(
+  surveyed: SurveyInput,
+  state: StackState,
+  target: DeletionTarget,
+  session: RunSession,
+): Promise<void> {
   if (target.kind === 'node') {
     // This takes the rollout lease, so that no other run changes the cluster.
     await forgetOrphan(await inputsOf(surveyed, target.machine), target, contextOf(session)).catch(unfinished);
@@ -57,7 +64,7 @@ async function remove(surveyed: SurveyInput, target: DeletionTarget, session: Ru
   }
   const { writer: api } = await proxmoxOf(surveyed.stack, surveyed.config);
   if (target.kind === 'vm') {
-    const witnesses = { api, owner: ownerIn(await readState(surveyed.stack)) };
+    const witnesses = { api, owner: ownerIn(state) };
     const template = { kind: 'template', vmId: target.vmId, name: target.name } as const;
     await requireDeletable(template, witnesses, NO_CONSENT).catch(failAs([PreconditionFailed], ExitCode.outOfService));
   }

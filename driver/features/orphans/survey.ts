@@ -14,6 +14,7 @@ import { ownOf } from './own';
 import { stalePci } from './pciMappings';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { proxmoxOf } from '../../engine/access/clients';
+import type { StackState } from '../../engine/state/state';
 
 export interface SurveyInput {
   stack: Stack;
@@ -27,9 +28,10 @@ export interface SurveyInput {
 /** Reads Proxmox, the cluster and the run logs. Changes nothing. @throws CommandError if the stack cannot be read. */
 export async function surveyLeftovers(
   { stack, config, directory, exclusive }: SurveyInput,
+  state: StackState,
   onlyDeletable = false,
 ): Promise<LeftoverSurvey> {
-  const own = await ownOf(stack, config, exclusive);
+  const own = ownOf(state, config, exclusive);
   const client = await proxmoxOf(stack, config);
   const proxmox = await gatherProxmox(client);
   const cluster = await clusterOf(stack, config);

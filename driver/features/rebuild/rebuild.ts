@@ -31,6 +31,7 @@ import { permissionsUpTo } from '../../plan/permissions';
 import { refuseOtherProgram } from '../../rollout/guards/otherProgram';
 import { talosOf, proxmoxOf } from '../../engine/access/clients';
 import { clusterPorts } from '../../engine/access/ports';
+import { StackView } from '../../engine/view';
 
 export interface RebuildOptions {
   stack: Stack;
@@ -106,7 +107,7 @@ export async function rebuild(options: RebuildOptions, session: RunSession): Pro
   log.emit({ type: 'run.started', runId, command: 'rebuild', stack: stack.name, holder, nodes });
   if (options.snapshot) log.progress(`restoring etcd from ${describeSnapshot(options.snapshot)}`);
   try {
-    await build(options, nodes, saved.kept, session);
+    await build(options, state, nodes, saved.kept, session);
     const ok = await checkRebuilt(options, saved, session);
     // The old credentials are no longer needed. The event log has the checks that failed.
     record.remove();
@@ -159,7 +160,13 @@ async function keptDataDisks(stack: Stack, config: StackConfig, nodes: string[])
   return [...(await withDataDisk(api, users)), ...ownDisks];
 }
 
-async function build(options: RebuildOptions, nodes: RunNode[], kept: string[], session: RunSession): Promise<void> {
+async function build(
+  options: RebuildOptions,
+  state: StackState,
+  nodes: RunNode[],
+  kept: string[],
+  session: RunSession,
+): Promise<void> {
   const { stack, config, policyPacks, snapshot, consents } = options;
   const { log, signal } = session;
   const progress = new ClusterProgress(log, nodes, 'health', kept);
@@ -173,10 +180,10 @@ async function build(options: RebuildOptions, nodes: RunNode[], kept: string[], 
   refuseOtherProgram(options, 'its first update', 'rebuild');
   if (snapshot && nodes.length > 0)
     await recoverCluster(
-      { stack, config, policyPacks, snapshot: snapshot.file, permissions, consents, onEvent },
+      { stack, config, state, policyPacks, snapshot: snapshot.file, permissions, consents, onEvent },
       session,
     );
-  else await adoptBootstrap(options, log.reconciled);
+  else await adoptBootstrap(options, state, log.reconciled);
   if (!snapshot) await previewCharts(options, session);
   refuseOtherProgram(options, 'its last update', 'rebuild');
   const what = {
@@ -189,7 +196,7 @@ async function build(options: RebuildOptions, nodes: RunNode[], kept: string[], 
     policyPacks,
   };
   await stage(log, 'cluster', () => update(stack, what, log.reconciled));
-  await recordInstalledAddOns(stack, log.reconciled);
+  await recordInstalledAddOns(new StackView(stack), log.reconciled);
 }
 
 /** A preview loads the charts that an empty etcd gets. So a missing one stops the rebuild before its first VM. */
@@ -203,8 +210,11 @@ async function previewCharts({ stack, config }: RebuildOptions, session: RunSess
  * If a run was killed right after it bootstrapped etcd, the state has no bootstrap, and the provider would try again
  * and fail. This adds the bootstrap to the state.
  */
-async function adoptBootstrap({ stack, config }: RebuildOptions, report: (what: string) => void): Promise<void> {
-  const state = await readState(stack, ExitCode.blocked);
+async function adoptBootstrap(
+  { stack, config }: RebuildOptions,
+  state: StackState,
+  report: (what: string) => void,
+): Promise<void> {
   const { first } = planCluster(config);
   const configured = state.ofNode(first.name).some(({ type, urn }) => type === CONFIGURATION_TYPE && state.exists(urn));
   if (state.isBootstrapped() || !configured) return;

@@ -11,7 +11,7 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { planCluster, targetOf } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { type Consents, type Permissions, preview, update } from '../../engine/pulumi/engine';
-import { NODE_READY_TYPE, readState } from '../../engine/state/state';
+import { NODE_READY_TYPE, type StackState } from '../../engine/state/state';
 import { recordBootstrap } from '../../engine/repairs/repairs';
 import { contextOf } from '../../rollout/common/update';
 import { Blocked, CommandError, ExitCode, failAs } from '../../run/exit';
@@ -23,6 +23,8 @@ import { clusterPorts } from '../../engine/access/ports';
 export interface RecoveryOptions {
   stack: Stack;
   config: StackConfig;
+  /** As it is now. */
+  state: StackState;
   policyPacks: string[];
   /** Path of the snapshot. */
   snapshot: string;
@@ -41,7 +43,7 @@ const retry = (): string => `To continue, run the same command again: ${proxOps(
 export async function recoverCluster(options: RecoveryOptions, session: RunSession): Promise<void> {
   const { stack } = options;
   const { log } = session;
-  if (!(await readState(stack, ExitCode.blocked)).isBootstrapped()) {
+  if (!options.state.isBootstrapped()) {
     await stage(log, 'machines', () => buildMachines(options, session));
     await stage(log, 'etcd from the snapshot', () => restoreEtcd(options, session));
     await recordBootstrap(stack, planCluster(options.config).first, { report: log.reconciled });
@@ -53,9 +55,8 @@ export async function recoverCluster(options: RecoveryOptions, session: RunSessi
  * Builds everything below Kubernetes. Policies check the whole cluster first: a partial one would violate some of them.
  */
 async function buildMachines(options: RecoveryOptions, session: RunSession): Promise<void> {
-  const { stack, policyPacks, permissions, consents, onEvent } = options;
+  const { stack, state, policyPacks, permissions, consents, onEvent } = options;
   const { signal } = session;
-  const state = await readState(stack, ExitCode.blocked);
   // This update would delete existing nodes, because it leaves them out.
   if (state.resources().some(({ type }) => type === NODE_READY_TYPE))
     throw new Blocked(

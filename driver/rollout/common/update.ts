@@ -6,7 +6,7 @@ import { type Consents, type Permissions, update, type UpdateOptions } from '../
 import { hookProgressIn } from '../../engine/pulumi/hookProgress';
 import { recordInstalledAddOns } from '../../engine/repairs/installedAddOns';
 import { loosenDependencies } from '../../engine/repairs/repairs';
-import { readState, type StackState } from '../../engine/state/state';
+import type { StackState } from '../../engine/state/state';
 import { targetedUpdate } from '../../engine/pulumi/targets';
 import { removedNodes } from '../../plan/renamedNodes';
 import { stackConfig } from '../../stack/stackFile';
@@ -26,6 +26,7 @@ import type { Deletion } from '../../engine/vms/doomed';
 import type { UsersLoss } from '../../engine/state/usersResources';
 import { usersLossLines } from '../../show/usersResources';
 import { Blocked } from '../../run/exit';
+import { StackView } from '../../engine/view';
 
 export interface NodeUpdateOptions extends Consents {
   stack: Stack;
@@ -150,7 +151,8 @@ export async function applyUpdate(options: NodeUpdateOptions, rollUpdate: RollUp
   const permissions = eachPermission(options.permissions, (own, node) =>
     own.upTo === 'delete' && !deletes.includes(node) ? { ...own, upTo: 'stop' } : own,
   );
-  const state = await readState(stack);
+  const view = new StackView(stack);
+  const state = await view.state();
   const targets = rest.targets && (await acceptedTargets(options, state, rest));
   if (!targets) await refuseUnplannedRemoval(stack, state, permissions);
   const given = {
@@ -169,10 +171,10 @@ export async function applyUpdate(options: NodeUpdateOptions, rollUpdate: RollUp
     if (progress !== undefined) log.progress(progress);
     rest.onEvent?.(event);
   };
-  await withoutReadBack(stack, state, { report: log.reconciled, onEvent: withHookProgress }, (onEvent) =>
+  await withoutReadBack(view, { report: log.reconciled, onEvent: withHookProgress }, (onEvent) =>
     update(stack, { ...given, onEvent }, log.reconciled),
   );
-  if (!targets) await recordInstalledAddOns(stack, log.reconciled);
+  if (!targets) await recordInstalledAddOns(view, log.reconciled);
 }
 
 /** Another run may have added a node since the plan. Until that node has joined, it has no step that could refuse. */

@@ -5,13 +5,13 @@ import { planCluster } from '../../../config/plan';
 import { nextVmOf } from '../../../config/machines/vmHardware';
 import { clusterPorts } from '../../engine/access/ports';
 import { recordDiskCopies } from '../../engine/repairs/diskCopies';
-import { readState, VM_TYPE } from '../../engine/state/state';
+import { VM_TYPE } from '../../engine/state/state';
 import type { PlannedNode } from '../../plan/rollPlan';
 import { messageOf } from '../../run/exit';
-import { stackConfig } from '../../stack/stackFile';
 import { bestEffort } from '../common/bestEffort';
 import type { NodeUpdateOptions } from '../common/update';
 import { proxmoxOf } from '../../engine/access/clients';
+import { StackView } from '../../engine/view';
 
 /**
  * Copies the templates of a batch while its nodes still serve, and cleans up after `change`. A node without such a copy
@@ -26,11 +26,12 @@ export async function withDiskCopies<T>(
   const candidates = nodes.filter(
     ({ name, action, isVmGone }) => action === 'replace' && !isVmGone && copyable.includes(name),
   );
+  const view = new StackView(stack);
   const begun: string[] = [];
   const copied: string[] = [];
   for (const { name } of candidates)
     try {
-      if (!options.signal.aborted && (await copyFor(options, name, () => begun.push(name)))) copied.push(name);
+      if (!options.signal.aborted && (await copyFor(options, view, name, () => begun.push(name)))) copied.push(name);
     } catch (error) {
       log.progress(`its next system disk is copied after the drain. ${ended(messageOf(error))}`, name);
     }
@@ -42,8 +43,13 @@ export async function withDiskCopies<T>(
   }
 }
 
-async function copyFor({ stack, log, signal }: NodeUpdateOptions, name: string, begin: () => void): Promise<boolean> {
-  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
+async function copyFor(
+  { stack, log, signal }: NodeUpdateOptions,
+  view: StackView,
+  name: string,
+  begin: () => void,
+): Promise<boolean> {
+  const { config, state } = await view.configAndState();
   const planned = planCluster(config).nodes.find((node) => node.name === name);
   const vm = state.ofNode(name).find(({ type }) => type === VM_TYPE);
   // Only the id in the state leads to a copy that a killed run has left. A node that is away already would gain nothing.

@@ -7,7 +7,7 @@ import { forOlderTalos } from '@prox-ops/operations/talosForm/documents';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { installerImage } from '../../../config/plan';
 import type { Release, Slot } from '../../../config/schema';
-import { CONFIGURATION_TYPE, readState } from '../../engine/state/state';
+import { CONFIGURATION_TYPE } from '../../engine/state/state';
 import { stepOf } from '../../../config/planner/differences';
 import { whyOf } from '../../show/reasons';
 import { appliedConfiguration } from '../../plan/machines/compare';
@@ -29,8 +29,8 @@ import type { ChangeToRecord } from './recordInState';
 export async function talosUpgrade(options: NodeUpdateOptions, node: PlannedNode): Promise<ChangeMethod> {
   const { stack } = options;
   const { name, keepsRelease } = node;
-  const [running, state] = await Promise.all([runningNode(stack, name), readState(stack)]);
-  const { config, planned, inputs } = running;
+  const running = await runningNode(stack, name);
+  const { config, state, planned, inputs } = running;
   const schematic = schematicFor(planned, state);
   if (schematic === undefined)
     throw new CommandError(`${name} cannot be upgraded, because the state has no schematic '${planned.variant}'.`);
@@ -72,8 +72,8 @@ export async function kubernetesUpdate(options: NodeUpdateOptions, node: Planned
   const recorded = { what, again: proxOps(`roll --nodes ${name}`), inRun: { isUpgraded: true } };
   // The state has its new configuration by then.
   if (part === 'kubelet')
-    withRecord(method, options, { planned, node, recorded }, async () => {
-      const schematic = schematicFor(planned, await readState(options.stack));
+    withRecord(method, options, { planned, node, recorded }, async (view) => {
+      const schematic = schematicFor(planned, await view.state());
       return schematic === undefined ? undefined : { release: { ...planned.release, schematic } };
     });
   return withRollback(method, options, node, (run, back) =>

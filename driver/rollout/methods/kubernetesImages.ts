@@ -1,19 +1,16 @@
-import type { Node } from '@prox-ops/operations/clients/kubernetesObjects';
 import { proveMachine } from '@prox-ops/operations/clients/talosWrites';
 import { kubernetesImages } from '@prox-ops/operations/methods/settings/differences';
 import { pullImage } from '@prox-ops/operations/node/downloads';
 import { reportedBoot } from '@prox-ops/operations/node/ownMachine';
 import { ended } from '@prox-ops/operations/runtime/words';
-import { connectCluster } from '../../engine/access/access';
 import { clusterPorts } from '../../engine/access/ports';
-import { readState } from '../../engine/state/state';
 import { configurationsOf } from '../../plan/machines/render';
 import type { PlannedNode } from '../../plan/rollPlan';
 import { CommandError, messageOf } from '../../run/exit';
-import { stackConfig } from '../../stack/stackFile';
 import { tryReadLease } from '../common/lease';
 import { namesInProgress } from './nodesInProgress';
 import type { NodeUpdateOptions } from '../common/update';
+import { StackView } from '../../engine/view';
 
 /**
  * Talos stops the old kubelet or API server before it pulls the new one. So every node that gets another Kubernetes in
@@ -25,11 +22,16 @@ export async function pullKubernetesImages(
 ): Promise<void> {
   const updated = nodes.filter(({ action, part }) => action === 'kubernetes' && part === 'kubelet');
   if (updated.length === 0) return;
-  const [config, state, lease] = await Promise.all([stackConfig(stack), readState(stack), tryReadLease(stack)]);
-  const session = await connectCluster(stack, config);
+  const view = new StackView(stack);
+  const [{ config, state }, cluster, lease] = await Promise.all([
+    view.configAndState(),
+    view.cluster(),
+    tryReadLease(stack),
+  ]);
+  const { session } = cluster;
   const ctx = { clock: clusterPorts(stack).clock, signal };
   const render = configurationsOf(stack, config, state);
-  const listed = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
+  const listed = await cluster.nodes();
   // A node in progress has pulled them, and must be finished even if it cannot pull now.
   const names = updated.map(({ name }) => name).filter((name) => !namesInProgress(lease).includes(name));
   for (const node of names.flatMap((name) => state.builtNodes().find((one) => one.name === name) ?? [])) {

@@ -10,6 +10,7 @@ import { CommandError, messageOf } from '../../run/exit';
 import { applyUpdate, type NodeUpdateOptions, policyPacksFor } from '../common/update';
 import { type ChangeToRecord, recordInState } from './recordInState';
 import { describeVm, newDescription } from './vmNotes';
+import { StackView } from '../../engine/view';
 
 /*
  * An update takes many seconds, also if it only records what Talos has done. So the driver writes that to the state itself,
@@ -28,15 +29,16 @@ export function withRecord(
   method: InPlace,
   options: NodeUpdateOptions,
   { planned, node, recorded: change }: { planned: NodePlan; node: PlannedNode; recorded: ChangeToRecord },
-  readMachine: () => Promise<MachineAfterChange | undefined>,
+  readMachine: (view: StackView) => Promise<MachineAfterChange | undefined>,
 ): ChangeMethod {
   const { stack, log, awaitingUpdate } = options;
   const report = (message: string): void => log.progress(message, node.name);
   let isStateEdited = false;
   const editState = async (requireLease: () => Promise<unknown>): Promise<void> => {
-    const machine = await readMachine();
+    const view = new StackView(stack);
+    const machine = await readMachine(view);
     if (!machine) return;
-    const description = await newDescription(options, planned, machine.release);
+    const description = await newDescription(view, planned, machine.release);
     const templateVmId = node.newTemplate && !node.keepsRelease ? planned.templateVmId : undefined;
     const beforeEdit = async (): Promise<void> => {
       await requireLease();

@@ -2,11 +2,11 @@ import type { NodeInRun } from '@prox-ops/operations/runtime/contract/runContext
 import type { NodePlan } from '../../../config/plan';
 import { recordUpgrade } from '../../engine/repairs/repairs';
 import { schematicFor } from '../../engine/state/schematics';
-import { readState } from '../../engine/state/state';
 import { type PlannedNode, ranBefore } from '../../plan/rollPlan';
 import { CommandError, messageOf } from '../../run/exit';
 import { applyUpdate, policyPacksFor, type NodeUpdateOptions } from '../common/update';
 import { keepNotes } from './vmNotes';
+import { StackView } from '../../engine/view';
 
 export interface ChangeToRecord {
   /** What the node runs now, in words. */
@@ -31,9 +31,10 @@ export async function recordInState(
   report(`runs ${what}: recording that in the state`);
   try {
     if (newTemplate && !keepsRelease) await recordUpgrade(options.stack, name, planned.templateVmId, { report });
-    const schematic = schematicFor(planned, await readState(options.stack));
+    const view = new StackView(options.stack);
+    const schematic = schematicFor(planned, await view.state());
     const release = inRun.inPlace?.release ?? (schematic === undefined ? undefined : { ...planned.release, schematic });
-    if (release) await keepNotes(options, planned, release);
+    if (release) await keepNotes(options, view, planned, release);
     await applyUpdate(options, {
       targets: urns,
       run: { onlyNodes: [name], nodes: { [name]: { ...ranBefore(node), ...inRun } } },

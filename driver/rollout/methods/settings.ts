@@ -35,8 +35,8 @@ import { SAVED_AGAIN } from '../../plan/drift/followMachines';
 export async function settingsMethod(options: NodeUpdateOptions, node: PlannedNode): Promise<ChangeMethod> {
   const { stack, log } = options;
   const { name, differences } = node;
-  const [known, state] = await Promise.all([nodeInputs(stack, name), readState(stack)]);
-  const { config, planned, inputs, joined } = known;
+  const known = await nodeInputs(stack, name);
+  const { config, state, planned, inputs, joined } = known;
   const kubernetes = differences.length > 0 ? await keptKubernetes(stack, state, known) : {};
   const recorded: ChangeToRecord = {
     what: 'its new settings',
@@ -135,7 +135,7 @@ function nothing(): Promise<void> {
 
 /** Gives a node whose change of settings was interrupted what the state and the lease have of it. @throws StepError. */
 export async function revertNodeSettings(options: NodeUpdateOptions, name: string, undo: Undo): Promise<void> {
-  const [{ inputs, joined }, state] = await Promise.all([nodeInputs(options.stack, name), readState(options.stack)]);
+  const { state, inputs, joined } = await nodeInputs(options.stack, name);
   const steps = new NodeSteps(inputs, stepOptions(unstoppable(options), name));
   await steps.underLease(undo.drained ? 'take back' : 'apply', nothing);
   await revertSettings(steps, undo, {

@@ -8,23 +8,23 @@ import { describeMachine, type NodePlan } from '../../../config/plan';
 import { inputsOf } from '../../engine/vms/appliedVm';
 import { recordMachine } from '../../engine/repairs/changedMachine';
 import { nestedSecrets } from '../../engine/access/stackSecrets';
-import { readState, VM_TYPE } from '../../engine/state/state';
+import { VM_TYPE } from '../../engine/state/state';
 import { withPlaintexts } from '../../plan/machines/render';
 import { CommandError } from '../../run/exit';
-import { stackConfig } from '../../stack/stackFile';
 import type { NodeUpdateOptions } from '../common/update';
 import { proxmoxOf } from '../../engine/access/clients';
+import type { StackView } from '../../engine/view';
 
 /* The notes of a VM have one line of prox-ops, its description. The rest is the owner's, and never reaches the state. */
 
 /** As the program describes the node's VM. Undefined if the state has that already, or if there is no VM. */
 export async function newDescription(
-  { stack }: NodeUpdateOptions,
+  view: StackView,
   { name, variant }: NodePlan,
   release: ReleaseTarget,
 ): Promise<string | undefined> {
-  const config = withPlaintexts(await stackConfig(stack), await nestedSecrets(stack));
-  const [node, vm] = [config.nodes[name], inputsOf(await readState(stack), name, VM_TYPE)];
+  const config = withPlaintexts(await view.config(), await nestedSecrets(view.stack));
+  const [node, vm] = [config.nodes[name], inputsOf(await view.state(), name, VM_TYPE)];
   if (!node || !vm) return undefined;
   const boot = bootConfiguration(config, node);
   const description = describeMachine(release, release.schematic, boot, hasSecureBoot(config, variant));
@@ -58,8 +58,13 @@ export async function describeVm(options: NodeUpdateOptions, planned: NodePlan, 
 }
 
 /** Call it before an update that records a change in place. The provider would replace all notes by the new description. */
-export async function keepNotes(options: NodeUpdateOptions, planned: NodePlan, release: ReleaseTarget): Promise<void> {
-  const description = await newDescription(options, planned, release);
+export async function keepNotes(
+  options: NodeUpdateOptions,
+  view: StackView,
+  planned: NodePlan,
+  release: ReleaseTarget,
+): Promise<void> {
+  const description = await newDescription(view, planned, release);
   const notes = description === undefined ? undefined : await notesOf(options, planned);
   if (description === undefined || !notes?.hasOthers) return;
   const report = (message: string): void => options.log.progress(message, planned.name);

@@ -21,6 +21,8 @@ import { nodeStage, type NodeStage } from './stage';
 
 export interface KnownNode {
   config: StackConfig;
+  /** As it was before the node's change. */
+  state: StackState;
   planned: NodePlan;
   inputs: StepInputs;
   /** The release with which it last passed the health checks. */
@@ -100,6 +102,7 @@ export async function nodeInputs(stack: Stack, name: string, read?: StackState):
   const settings = settingsOfSteps(stack, config);
   return {
     config,
+    state,
     planned,
     joined: state.releaseOf(name),
     applied: appliedConfiguration(state, name),

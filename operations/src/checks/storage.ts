@@ -1,9 +1,9 @@
-import { namespacedName, type Pod } from '../clients/kubernetesObjects.js';
+import { namespacedName } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
 import { staysOnNode, workloadOf } from '../workloads/objects.js';
 import { subjectOf } from '../workloads/accepted.js';
 import { cephProblems } from './ceph.js';
-import { isChecked, skipped, verdict, type Check, type CheckContext, type Symptom, symptom } from '../cluster/check.js';
+import { isChecked, skipped, verdict, type Check, type CheckRound, type Symptom, symptom } from '../cluster/check.js';
 import { faults, leftToSync, nodeFaults } from '../storage/linstor/rules.js';
 import { LinstorUnreachable } from '../clients/linstor/client.js';
 import { onError } from '../runtime/errors.js';
@@ -37,7 +37,8 @@ export const storageBeforeCheck: Check = {
   run: async (ctx) => {
     const { linstor } = ctx.session;
     // The storage guard reports a controller that does not answer.
-    const view = linstor && (await readView(linstor).catch(onError([LinstorUnreachable], () => undefined)));
+    const view =
+      linstor && (await ctx.view.once(readView, linstor).catch(onError([LinstorUnreachable], () => undefined)));
     const part = await csiPart(ctx);
     if (!view && !part) return skipped('no CSI driver');
     const problems = [...(view ? missingProtection(view, ctx.excused) : []), ...(part?.problems ?? [])];
@@ -50,9 +51,10 @@ interface Part {
   problems: Symptom[];
 }
 
-async function linstorPart({ session, excused = [], away }: CheckContext): Promise<Part | undefined> {
+async function linstorPart(ctx: CheckRound): Promise<Part | undefined> {
+  const { session, excused = [], away } = ctx;
   if (!session.linstor) return undefined;
-  const view = await readView(session.linstor);
+  const view = await ctx.view.once(readView, session.linstor);
   const { resources, nodes } = view;
   const left = leftToSync(resources);
   return {
@@ -68,8 +70,8 @@ async function linstorPart({ session, excused = [], away }: CheckContext): Promi
   };
 }
 
-async function csiPart(ctx: CheckContext): Promise<Part | undefined> {
-  const pods = ((await ctx.session.kubernetes.list<Pod>('/api/v1/pods')) ?? []).filter(
+async function csiPart(ctx: CheckRound): Promise<Part | undefined> {
+  const pods = (await ctx.view.pods()).filter(
     (pod) => CSI_POD.test(pod.metadata.name) && isLiving(pod) && isChecked(ctx, pod.spec?.nodeName),
   );
   if (pods.length === 0) return undefined;

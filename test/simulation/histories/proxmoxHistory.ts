@@ -13,7 +13,7 @@ import { SimulatedStack } from '../engine/stack';
 import { WholeStack } from '../engine/wholeStack';
 import { nodeInLease } from '../oneNodeFirst';
 import { Process } from '../process';
-import { product } from '../product';
+import { product, viewOf } from '../product';
 import { DeletionWatch } from '../proxmox/deletionWatch';
 import { type Data, dataOn, Guests } from '../proxmox/guests';
 import { HostWatch } from '../proxmox/hostWatch';
@@ -218,7 +218,7 @@ export class ProxmoxHistory extends SimulatedHistory {
       // It looks for the state on this machine first, which takes no virtual time.
       const reader = new Process(site.world, 'laptop', 'restore-disk');
       const stack = new SimulatedStack(site, reader, []).asStack();
-      const disks = await disksOf(stack, site.file.read().config, positionals[1] ?? '', {
+      const disks = await disksOf(viewOf(stack), positionals[1] ?? '', {
         ...values,
         from: Number(values.from),
       }).finally(() => reader.kill());

@@ -9,6 +9,7 @@ import { unmetConditionText } from '../../lifecycle/waitUntilReady.js';
 import type { PollResult } from '../../runtime/time/waiting.js';
 import type { NewFailures } from './talosLogs.js';
 import { ended } from '../../runtime/words.js';
+import { ClusterView } from '../../cluster/view.js';
 
 /** Something that a machine can do. @returns what is wrong with it now; undefined if it works. */
 type Ability = (step: Step) => Promise<string | undefined>;
@@ -35,7 +36,7 @@ export class MachineChecks {
 
   /** Call before the change. */
   static async record(step: Step): Promise<MachineChecks> {
-    const pods = (await step.session.kubernetes.list<Pod>('/api/v1/pods')) ?? [];
+    const pods = await ClusterView.of(step).pods();
     const all = [resolvesNames, readsTime, ...repositoriesOf(pods).map(reachesRegistry)];
     const [{ unmet }, ...troubles] = await Promise.all([
       step.session.talos.machineStatus(step.node.address),

@@ -3,7 +3,7 @@ import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import { rollPrompt } from '../../../../driver/cli/prompts';
 import { ChangeSet } from '../../../../driver/engine/pulumi/changes';
-import { VM_TYPE } from '../../../../driver/engine/state/state';
+import { VM_TYPE, StackState } from '../../../../driver/engine/state/state';
 import {
   dividedListener,
   mayLoseData,
@@ -18,7 +18,6 @@ import { vmEffects } from '../../../../driver/plan/vmEffects';
 import { planMarkdown } from '../../../../driver/show/planMarkdown';
 import { planText } from '../../../../driver/show/planView';
 import { usersLossesJson } from '../../../../driver/show/usersResources';
-import { stackInMemory } from '../../../support/stackInMemory';
 import { entry, OURS, stepOf } from '../../../support/usersResources';
 
 const bucket = entry(undefined, 'aws:s3/bucket:Bucket', 'photo_backups');
@@ -111,40 +110,40 @@ describe("a plan with resources of the user's own program", () => {
 });
 
 describe("an update of a stack with resources of the user's own program", () => {
-  const stackWith = (...users: object[]) =>
-    stackInMemory({ version: 3, deployment: { resources: [...Object.values(OURS), ...users] as never } })[0];
+  const stateWith = (...users: object[]) =>
+    new StackState({ version: 3, deployment: { resources: [...Object.values(OURS), ...users] as never } });
   const previewing =
     (...events: EngineEvent[]) =>
     async (onEvent: (event: EngineEvent) => void) =>
       events.forEach(onEvent);
 
   it('is refused if it would lose one that the confirmed plan has not named', async () => {
-    const stack = stackWith(bucket, nas);
-    await assert.rejects(refuseUnconfirmedUpdate(stack, {}, previewing(stepOf('replace', nas))), {
+    const state = stateWith(bucket, nas);
+    await assert.rejects(refuseUnconfirmedUpdate(state, {}, previewing(stepOf('replace', nas))), {
       exitCode: 2,
       message: /would replace nas-vm \(VM\)/,
     });
     const confirmedLosses = [{ urn: nas.urn, action: 'replace' as const }];
     const check = (...events: EngineEvent[]) =>
-      refuseUnconfirmedUpdate(stack, { confirmedLosses }, previewing(...events));
+      refuseUnconfirmedUpdate(state, { confirmedLosses }, previewing(...events));
     await check(stepOf('replace', nas), stepOf('update', bucket));
     await assert.rejects(
       check(stepOf('delete', nas), stepOf('delete', bucket)),
       /delete nas-vm .* delete photo_backups/,
     );
-    await assert.rejects(
-      refuseUnconfirmedDestroy(stack, { targets: [nas.urn], confirmedLosses }),
+    assert.throws(
+      () => refuseUnconfirmedDestroy(state, { targets: [nas.urn], confirmedLosses }),
       /would delete nas-vm/,
     );
-    await refuseUnconfirmedDestroy(stack, { targets: [OURS.vm.urn] });
+    refuseUnconfirmedDestroy(state, { targets: [OURS.vm.urn] });
   });
 
   it('needs no further preview if it cannot reach one', async () => {
     const never = () => assert.fail('expected no preview');
-    await refuseUnconfirmedUpdate(stackWith(), {}, never);
-    await refuseUnconfirmedUpdate(stackWith(nas), { targets: [OURS.vm.urn] }, never);
+    await refuseUnconfirmedUpdate(stateWith(), {}, never);
+    await refuseUnconfirmedUpdate(stateWith(nas), { targets: [OURS.vm.urn] }, never);
     await assert.rejects(
-      refuseUnconfirmedUpdate(stackWith(nas), { targets: ['**'] }, previewing(stepOf('delete', nas))),
+      refuseUnconfirmedUpdate(stateWith(nas), { targets: ['**'] }, previewing(stepOf('delete', nas))),
       /nas-vm/,
     );
   });

@@ -3,7 +3,7 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { planCluster, targetOf } from '../../../../config/plan';
-import { HEALTH_GATE_TYPE, VM_TYPE } from '../../../../driver/engine/state/state';
+import { HEALTH_GATE_TYPE, VM_TYPE, StackState } from '../../../../driver/engine/state/state';
 import { safeguardEtcd, type SafeguardRequest } from '../../../../driver/features/destroy/etcd';
 import { configuration } from '../../../components/support/recording';
 import { snapshotOf } from '../../../support/foreign-snapshot';
@@ -36,7 +36,11 @@ describe('the etcd snapshot of a teardown', () => {
     const stack = stackWithClients(resources, { talos: { ...healthy, ...talos }, proxmox: { vm: async () => ({}) } });
     const machines = nodes.map((node) => ({ vmId: targetOf(node).vmId, found: 'ours' as const }));
     const usual = { machines, folder: join(folder.path, String(saves)), earlier: undefined, acceptsLoss: false };
-    return safeguardEtcd(stack, config, { ...usual, ...request });
+    return safeguardEtcd(stack, config, {
+      ...usual,
+      state: new StackState({ version: 3, deployment: { resources } }),
+      ...request,
+    });
   }
 
   const first = async (begun = false) => ({ begun, snapshot: (await safeguard()).snapshot! });

@@ -4,7 +4,7 @@ import { BadDay } from '../../../simulation/histories/badDays/badDay';
 import { edited } from '../../../simulation/histories/edits';
 import { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
 import { NO_TROUBLE } from '../../../simulation/process';
-import { product } from '../../../simulation/product';
+import { product, viewOf } from '../../../simulation/product';
 import { dataOn } from '../../../simulation/proxmox/guests';
 
 const { gatherProxmox } = product('build/driver/features/orphans/gather');
@@ -47,7 +47,11 @@ describe('a data disk that its VM owns', function () {
   async function leftDisks(): Promise<string[]> {
     const { site, hosts } = history;
     const leftovers = await history.outside('orphans', async (process) => {
-      const own = await ownOf(new SimulatedStack(site, process, []).asStack(), site.file.read().config, []);
+      const own = ownOf(
+        await viewOf(new SimulatedStack(site, process, []).asStack()).state(),
+        site.file.read().config,
+        [],
+      );
       return judgeLeftovers(await gatherProxmox(hosts.clientOf(process)), own);
     });
     return leftovers.filter(({ kind }) => kind === 'data disk').map(({ name }) => name);

@@ -1,5 +1,5 @@
 import { SimulatedStack } from '../../engine/stack';
-import { product } from '../../product';
+import { product, viewOf } from '../../product';
 import type { ProxmoxHistory } from '../proxmoxHistory';
 
 const { gatherProxmox } = product('build/driver/features/orphans/gather');
@@ -10,7 +10,11 @@ const { ownOf } = product('build/driver/features/orphans/own');
 export async function checkOrphans(history: ProxmoxHistory): Promise<void> {
   const { site, hosts, deletions } = history;
   const leftovers = await history.outside('orphans', async (process) => {
-    const own = await ownOf(new SimulatedStack(site, process, []).asStack(), site.file.read().config, []);
+    const own = ownOf(
+      await viewOf(new SimulatedStack(site, process, []).asStack()).state(),
+      site.file.read().config,
+      [],
+    );
     return judgeLeftovers(await gatherProxmox(hosts.clientOf(process)), own);
   });
   for (const { name, target, remedy = '' } of leftovers) {

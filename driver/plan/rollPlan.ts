@@ -217,10 +217,20 @@ export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {
   // Never target a provider: the engine would also delete its dependents that are no longer in the program, such as a
   // node that was removed from the stack file. The engine updates a provider anyway when a target uses it.
   const isLast = (change: ResourceChange) =>
-    isOnlyDeleted(change) || isProvider(change) || isUsersChange(change) || isGuardAlone(change, shared);
+    (isOnlyDeleted(change) && !isInTheWay(change, shared)) ||
+    isProvider(change) ||
+    isUsersChange(change) ||
+    isGuardAlone(change, shared);
   remaining.push(...shared.filter(isLast));
   const prepare = shared.filter((change) => !isLast(change));
   return { nodes: nodes.sort(replacementOrder), prepare, remaining };
+}
+
+/** An unused template, or its guard, while a new template needs its id. That happens when a host gets another name. */
+function isInTheWay({ urn }: ResourceChange, changes: ResourceChange[]): boolean {
+  const templates = changes.filter(({ type }) => type === VM_TYPE);
+  const old = templates.find((one) => [one.urn, guardOf(one.urn)].includes(urn));
+  return old !== undefined && templates.some((one) => !isOnlyDeleted(one) && one.after?.vmId === old.before?.vmId);
 }
 
 /** A guard only records. It must not wait if its template is created or replaced. */

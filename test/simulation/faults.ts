@@ -1,5 +1,6 @@
 import { NO_TROUBLE, type Call, type System, type Trouble } from './process';
 import type { SimulatedSite } from './site';
+import type { OutsideService } from './world/outside';
 import type { Defect } from './world/vm';
 
 const MINUTE = 60_000;
@@ -28,6 +29,8 @@ export type Fault =
   | { kind: 'silent'; system: System; seconds: number }
   /** Another machine of the cluster loses its power. */
   | { kind: 'power cut'; node: string; seconds: number }
+  /** A machine that boots meanwhile waits for it. */
+  | { kind: 'outside'; lacks: OutsideService; seconds: number }
   /** The next machine that gets a release has a defect with it. */
   | { kind: 'bad machine'; how: Defect }
   /** A disk is full: of a node, or all storage pools. */
@@ -206,6 +209,7 @@ export class Faults {
       linstor.update();
     };
     if (fault.kind === 'stuck sync') return [setLinstor({ stuck: true }), setLinstor({ stuck: false })];
+    if (fault.kind === 'outside') return [() => machines.outside.lose(fault.lacks), () => machines.outside.restore()];
     if (fault.kind === 'Ceph recovers') {
       const report = (health: string, details: object) => () =>
         api.put(CEPH, { status: { ceph: { health, details } } });
@@ -266,7 +270,7 @@ function stepsOf({ process, request, writes }: Call): string[] {
   return [process.step, process.driver.phase, ...Object.keys(WRITES).filter((step) => WRITES[step]?.test(request))];
 }
 
-type Lasting = Extract<Fault, { kind: 'power cut' | 'full disk' | 'stuck sync' | 'Ceph recovers' }>;
+type Lasting = Extract<Fault, { kind: 'power cut' | 'outside' | 'full disk' | 'stuck sync' | 'Ceph recovers' }>;
 
 /** For the story of a failure. */
 export function describe(fault: Fault): string {

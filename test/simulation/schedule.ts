@@ -2,6 +2,7 @@ import { WRITES, type Event, type Fault } from './faults';
 import type { System } from './process';
 import { Random } from './random';
 import { changesSettings, SETTINGS as OF_SETTINGS, type RollRequest } from './request';
+import { OUTSIDE_SERVICES } from './world/outside';
 
 /** What happens in one simulated rollout. */
 export interface Schedule extends RollRequest {
@@ -77,6 +78,10 @@ export function scheduleOf(seed: number): Schedule {
   const policy: Schedule['longhorn'] = random.chance(0.5) ? true : 'always-allow';
   const cluster = { ...(keepsDisks && { keepsDisks }), ...(longhorn && { longhorn: policy }), ...(rook && { rook }) };
   const manual = random.chance(0.1);
+  if (random.chance(0.1)) {
+    const fault = { kind: 'outside', lacks: random.pick([...OUTSIDE_SERVICES]), seconds: random.pick(SLEEPS) } as const;
+    events.push({ ...eventOf(random, nodes, method), fault });
+  }
   const how = { ...(isInPlace && { method }), ...(method === 'batch' && { parallel: 2 }), ...(manual && { manual }) };
   return { seed, nodes, ...how, ...(oneControlPlane && { oneControlPlane }), ...cluster, events };
 }

@@ -13,8 +13,7 @@ import { type NodeUpdateOptions, contextOf } from '../../rollout/common/update';
 import { procedureRun } from '../../rollout/node/procedureRun';
 import { CommandError, ExitCode } from '../../run/exit';
 import { BuildWatch } from './buildWatch';
-import { diagnoseJoin, type Diagnosis } from './diagnosis';
-import { type FirstBuildClients, firstBuildClients } from './machines';
+import { type FirstBuildClients, firstBuildClients, type JoinProgress, readJoinProgress } from './machines';
 import type { PlannedBuild } from './planBuild';
 import { hasUnrecordedEtcd, isConfigured } from './survey';
 
@@ -103,8 +102,13 @@ async function watched(
   const { stack, log, signal } = run;
   const { nodes, endpoint } = planCluster(config);
   let machines: FirstBuildClients | undefined;
-  const ask = async (node: NodePlan): Promise<Diagnosis> =>
-    diagnoseJoin({ ...(machines ??= await firstBuildClients(stack, config)), node, cluster: config.cluster, endpoint });
+  const ask = async (node: NodePlan): Promise<JoinProgress> =>
+    readJoinProgress({
+      ...(machines ??= await firstBuildClients(stack, config)),
+      node,
+      cluster: config.cluster,
+      endpoint,
+    });
   const added = nodes.filter((node) => plan.nodes.some(({ name, action }) => name === node.name && action === 'add'));
   const shown = added.map(({ name, release }) => ({ name, to: release.talos }));
   const procedure = procedureRun(run, shown, 'added', [changes.length, changes.length + added.length]);

@@ -2,10 +2,14 @@ import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
 import { type ClusterSnapshot } from '@prox-ops/operations/preflight/snapshot';
 import { valueOf } from '@prox-ops/operations/runtime/read';
 import { sameName } from '@prox-ops/operations/storage/linstor/rules';
+import { OUTSIDE_KINDS } from '@prox-ops/operations/runtime/findings/causeKinds';
+import { until } from '@prox-ops/operations/runtime/time/waiting';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { ResourceChange } from '../../engine/pulumi/changes';
 import { UpdateError } from '../../engine/pulumi/engine';
 import { CONFIGURATION_TYPE } from '../../engine/state/state';
+import { clusterPorts } from '../../engine/access/ports';
+import { diagnoseCluster } from '../../plan/drift/compareNow';
 import type { RollPlan } from '../../plan/rollPlan';
 import type { RolloutContext } from '../../plan/rolloutContext';
 import { isActive, leaseIn } from '../common/lease';
@@ -18,13 +22,17 @@ import { permissionsUpTo } from '../../plan/permissions';
  */
 export function urgentConfigurations(
   { remaining }: Pick<RollPlan, 'remaining'>,
-  context: Pick<RolloutContext, 'snapshot'>,
+  context: Pick<RolloutContext, 'snapshot' | 'causes'>,
   { stack, nodes, log }: Pick<RollOptions, 'stack' | 'nodes' | 'log'>,
 ): ResourceChange[] {
   const { snapshot } = context;
   const lease = leaseIn(context);
   if ('unbuilt' in snapshot || isActive(stack, lease)) return [];
-  const needy = [...(lease?.inProgress ?? []).map(({ node }) => node), ...unhealthyNodes(snapshot)];
+  const needy = [
+    ...(lease?.inProgress ?? []).map(({ node }) => node),
+    ...unhealthyNodes(snapshot),
+    ...waitingNodes(context.causes),
+  ];
   const isUrgent = (name: string): boolean =>
     (nodes?.includes(name) ?? true) && needy.some((other) => sameName(other, name));
   const urgent = remaining.filter(
@@ -36,6 +44,11 @@ export function urgentConfigurations(
       namesOf(urgent),
     );
   return urgent;
+}
+
+/** Those whose machines wait for something outside. Only Talos shows them, so they are known without the Kubernetes API. */
+function waitingNodes(causes: RolloutContext['causes'] = []): string[] {
+  return causes.flatMap(({ cause: { kind, node = [] } }) => (OUTSIDE_KINDS.some((one) => one === kind) ? node : []));
 }
 
 function unhealthyNodes({ kubernetes, linstor, apiServers = [] }: ClusterSnapshot): string[] {
@@ -69,15 +82,36 @@ export async function configureFirst(options: RollOptions, urgent: ResourceChang
   }
 }
 
-/** @returns why the rollout is blocked, and what to do next. */
+/** @returns why the rollout is blocked, and what to do next. Undefined if machines that waited work now: then plan again. */
 export async function configureBlocked(
   options: RollOptions,
+  context: Pick<RolloutContext, 'config' | 'causes'>,
   urgent: ResourceChange[],
   blocked: string,
-): Promise<string> {
+): Promise<string | undefined> {
   if (urgent.length === 0 || !(await options.confirm({ nodes: [], prepare: [], remaining: urgent }))) return blocked;
   if (!(await configureFirst(options, urgent))) return blocked;
+  const waiting = waitingNodes(context.causes).filter((name) => urgent.some(({ node }) => node === name));
+  if (waiting.length > 0 && (await comeUp(options, waiting, context.config.rollout.nodeReadyTimeout))) return undefined;
   return `${blocked}\nSince then, ${namesOf(urgent)} got a new machine configuration, which may fix this. Next: ${proxOps('roll')}`;
+}
+
+/** Whether these nodes and the Kubernetes API work within that many seconds. */
+function comeUp({ stack, log, signal }: RollOptions, names: string[], seconds: number): Promise<boolean> {
+  return until({
+    clock: clusterPorts(stack).clock,
+    signal,
+    timeout: seconds * 1000,
+    every: 10_000,
+    look: async () => {
+      const { facts, causes } = await diagnoseCluster(stack);
+      const down = causes.find(({ cause }) => cause.isDown && names.includes(cause.node ?? ''));
+      if (down) return { waiting: `waiting for ${down.node} to finish its boot` };
+      return 'value' in facts.kubernetes ? { done: true } : { waiting: 'waiting for the Kubernetes API' };
+    },
+    onWaiting: (text) => log.progress(text),
+    onTimeout: () => false,
+  });
 }
 
 function namesOf(changes: ResourceChange[]): string {

@@ -296,7 +296,8 @@ async function preflight(planning: Planning): Ending {
       : urgentConfigurations({ remaining }, context, options);
   if (blocked === undefined) return undefined;
   const refusal = withExtent(blocked, options.log.hasChanged());
-  return finishOnly(planning, await configureBlocked(options, planning.urgent, refusal), blocked);
+  const stillBlocked = await configureBlocked(options, context, planning.urgent, refusal);
+  return stillBlocked === undefined ? planAndRun(options) : finishOnly(planning, stillBlocked, blocked);
 }
 
 /**

@@ -1,3 +1,4 @@
+import { partition } from 'es-toolkit/array/partition';
 import { isOnlyDeleted, type RollPlan } from '../../plan/rollPlan';
 import { recordVms } from '../../engine/repairs/repairs';
 import { GUARD_TYPE, IMAGE_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../../engine/state/state';
@@ -16,12 +17,15 @@ export async function prepareFor(
   command: string,
 ): Promise<void> {
   const { stack, log, signal } = options;
-  const targets = prepare.map(({ urn }) => urn);
-  if (targets.length > 0) {
+  if (prepare.length > 0) {
     const started = Date.now();
-    log.emit({ type: 'prepare.started', resources: targets.length });
+    log.emit({ type: 'prepare.started', resources: prepare.length });
     await detachLinkedClones(options, prepare);
-    await applyUpdate(options, { targets, run: { onlyNodes: [] }, message: `prox-ops ${command}: prepare`, signal });
+    // In one update, the engine would delete a template only after it has created the one that needs its id.
+    for (const part of partition(prepare, isOnlyDeleted).filter(({ length }) => length > 0)) {
+      const targets = part.map(({ urn }) => urn);
+      await applyUpdate(options, { targets, run: { onlyNodes: [] }, message: `prox-ops ${command}: prepare`, signal });
+    }
     log.emit({ type: 'prepare.finished', ms: Date.now() - started });
   }
   // The state must know what VMs have got without Pulumi, or an update would stop them to set it again.

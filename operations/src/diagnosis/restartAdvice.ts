@@ -1,4 +1,5 @@
 import type { WayOut } from '../runtime/findings/finding.js';
+import { REBUILD } from '../runtime/findings/runbooks.js';
 import { command, commandAfter, onHost, person, withText } from '../runtime/findings/ways.js';
 import { named } from '../runtime/words.js';
 import { type DiagnosisFacts, guestOf, type NodeFacts } from './facts.js';
@@ -25,11 +26,13 @@ export function withLastResort(way: WayOut, facts: DiagnosisFacts, { member, etc
   const lacksEtcd = (one: NodeFacts['etcd']): boolean => one !== undefined && !('value' in one);
   if (member.role === 'worker' || (lacksEtcd(etcd) && isServing(facts) && !('value' in facts.kubernetes)))
     return withText(way, 'If that does not help, replace it as soon as the Kubernetes API is back.');
+  if (isServing(facts))
+    return withText(way, `If that does not help, save a snapshot of etcd, and rebuild the cluster from it: ${REBUILD}`);
   // Only a machine that answers shows that its etcd is at fault, and not the network.
   const broken = facts.nodes.filter(
     (one) => lacksEtcd(one.etcd) && one.machine?.machine === 'ours' && !isOutside(one.condition),
   );
-  if (isServing(facts) || !leavesNoMajority(broken, facts)) return withText(way, FROM_BACKUP);
+  if (!leavesNoMajority(broken, facts)) return withText(way, FROM_BACKUP);
   const { text } = rebuilding(facts, broken.map((one) => one.member.name).sort());
   return withText(way, `If that does not help, the data of etcd may be damaged, and must come from a backup.\n${text}`);
 }

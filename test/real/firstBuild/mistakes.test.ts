@@ -4,6 +4,7 @@ import { MINUTE, RealLab } from '../harness';
 
 /** In the lab's network, where nothing has it. */
 const NOBODY = '192.168.77.3';
+const WORKER = 'lab-work-1';
 
 describe('a first build of real Talos nodes, with one mistake after the other', function () {
   this.timeout(20 * MINUTE);
@@ -52,5 +53,27 @@ describe('a first build of real Talos nodes, with one mistake after the other', 
     assert.match(output, /The cluster lab is built/);
     assert.doesNotMatch(output, /will be deleted/);
     await lab.proxOps('health', '--wait');
+  });
+
+  it('names the dead name server of a later VM, advises no other VM, and takes the correction', async () => {
+    lab.set('rollout', { nodeReadyTimeout: 90, maxRemediations: 0 });
+    lab.set('cluster.nameservers', [NOBODY]);
+    // In a container, Talos needs no time server. So the first name that it must look up is that of a registry.
+    pullFrom('mirror.test');
+    const held = await lab.command('run', 'prox-ops', 'roll', '--yes', '--nodes', WORKER, '--replace', WORKER);
+    assert.equal(held.code, 4, held.output);
+    const status = (await lab.command('run', 'prox-ops', 'status')).output.replaceAll(/\s+/g, ' ');
+    assert.match(status, /lab-work-1 is down\. No name server answers the machine \(192\.168\.77\.3\)/);
+    assert.doesNotMatch(status, /--replace|qm stop/);
+    lab.set('rollout', {});
+    lab.set('cluster.nameservers', [GATEWAY]);
+    pullFrom(GATEWAY);
+    const before = await lab.machines();
+    await lab.proxOps('roll', '--yes');
+    await lab.proxOps('health', '--wait');
+    assert.deepEqual(
+      (await lab.machines()).map(({ generation }) => generation),
+      before.map(({ generation }) => generation),
+    );
   });
 });

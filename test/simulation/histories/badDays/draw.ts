@@ -56,6 +56,9 @@ function outageOf(random: Random, cluster: Cluster): [object[], Cluster] {
   const what = random.pick(Object.keys(EVENTS) as EventName[]);
   const kinds = IN_REBOOT.includes(what) ? REBOOTING : random.chance(0.5) ? WAITING : [];
   const edits = kinds.length > 0 ? [{ does: 'edit', kinds: [random.pick(kinds)] }] : [];
+  // Only the VMs of a built cluster have all their volumes on shared storage.
+  if (what === 'host that stays off')
+    return [[{ does: 'outage', what }, { does: 'settle' }, { does: 'edit', kinds: ['Talos minor'] }], STORAGES.at(-1)!];
   return [[...edits, { does: 'outage', what }], what in OF_ADDRESSES ? { ...cluster, adopted: 'ISO' } : cluster];
 }
 

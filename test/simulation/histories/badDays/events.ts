@@ -1,7 +1,8 @@
 import type { OutageCause } from '../../../../driver/run/results';
 import type { CauseKind } from '@prox-ops/operations/runtime/findings/causeKinds';
 import type { Random } from '../../random';
-import type { StackView } from '../edits';
+import { OUTSIDE_SERVICES } from '../../world/outside';
+import { edited, type StackView } from '../edits';
 import type { ProxmoxHistory } from '../proxmoxHistory';
 import type { Scene } from '../scene';
 import type { Outages } from './outages';
@@ -48,6 +49,10 @@ export const EVENTS = {
   'lost quorum': lostQuorum,
   'loss in a drain': lossInDrain,
   'stopped in a change': stoppedInChange,
+  'lost outside service': lostOutsideService,
+  'corrupt etcd': corruptEtcd,
+  'missing medium': missingMedium,
+  'host that stays off': hostStaysOff,
 } satisfies Record<string, Event>;
 
 export type EventName = keyof typeof EVENTS;
@@ -220,4 +225,93 @@ async function stoppedInChange({ site, scene, random, outages, tell, attempt }: 
     site.site.world.clock.after(1000, () => site.proxmox.byHand.stop(vm.vmid));
   });
   await attempt(random.chance(0.3) ? ['reboot', node] : ['roll', '--nodes', node]);
+}
+
+/** Machines boot while the gateway, the name server, the time or the registry is away. None of them may lose its VM for that. */
+async function lostOutsideService(setting: Setting): Promise<void> {
+  const { site, scene, random, outages, tell, attempt, lasts } = setting;
+  const { machines, truth } = site.site.world;
+  const [service, vm] = [random.pick([...OUTSIDE_SERVICES]), scene.nodeVm()];
+  const node = scene.nodeIn(vm);
+  // Only a new machine needs the registry.
+  const moment = service === 'registry' ? 'rollout' : random.pick(['power cut', 'reset', 'rollout']);
+  tell(`the ${service} is lost before a ${moment} of ${node}`);
+  machines.outside.lose(service);
+  if (moment === 'rollout') await attempt(['roll', '--replace', node]);
+  else if (moment === 'reset') await site.shell(['qm', 'reset', String(vm.vmid)], undefined);
+  else {
+    outages.cutPower();
+    await outages.restorePower();
+    await attempt(['start']);
+  }
+  const waiting = [...machines.vms.values()].filter((one) => machines.outside.waits(one));
+  if (waiting.length === 0) return machines.outside.restore();
+  if (moment !== 'rollout') await carryOn(setting, node);
+  for (const one of waiting.filter((it) => machines.vms.get(it.vmId) !== it))
+    truth.violate(`${one.name} has lost its VM, although it only waited for the ${service}`);
+  lasts({
+    kinds: [`no ${service}`, 'etcd quorum lost'],
+    names: `Bring the ${service}`,
+    end: () => site.inProxmox(() => machines.outside.restore()),
+  });
+}
+
+/** etcd crashes at each start on the disks of one control plane or two. A restart does not help. */
+async function corruptEtcd(setting: Setting): Promise<void> {
+  const { site, scene, random, outages, tell, attempt, lasts } = setting;
+  const vms = scene.nodeVms('controlplane').slice(random.pick([1, 2]));
+  const nodes = vms.map((vm) => scene.nodeIn(vm));
+  tell(`a power cut damages etcd on ${nodes.join(', ')}`);
+  outages.cutPower();
+  for (const node of nodes) site.site.world.machines.of(node)!.hasOldEtcd = true;
+  await outages.restorePower();
+  await attempt(['start']);
+  const restore = (): Promise<void> =>
+    site.inProxmox(async () => {
+      for (const vm of vms) {
+        await scene.qm(vm, 'stop ID');
+        await scene.restore(scene.backupOf(vm), vm, { force: 1 });
+      }
+    });
+  if (nodes.length > 1)
+    lasts({ kinds: ['etcd quorum lost'], names: 'restore them with the same VM ids', end: restore });
+  else lasts({ kinds: ['etcd member down'], end: ({ way }) => attempt(way.command!.slice(1)) });
+}
+
+/** A VM has an ISO in its CD drive. That file is deleted, or its NAS dies. Then the VM is stopped, or a run wants to stop it. */
+async function missingMedium({ site, scene, random, outages, tell, attempt, lasts }: Setting): Promise<void> {
+  const vm = scene.nodeVm();
+  const node = scene.nodeIn(vm);
+  const isDeleted = random.chance(0.5);
+  tell(`${node} has an ISO ${isDeleted ? 'that was deleted' : 'on a NAS that dies'}`);
+  vm.config['ide0'] = 'nas:iso/rescue.iso,media=cdrom';
+  if (!isDeleted) await outages.failStorage(vm.host, 'nas');
+  const isStopped = random.chance(0.3);
+  if (isStopped) await site.shell(['qm', 'stop', String(vm.vmid)], undefined);
+  else site.text = edited(site.text, [{ key: `nodes.${node}.hardware.memory`, value: 10_240 }]);
+  await attempt(isStopped ? ['start'] : ['roll']);
+  if (!isStopped && !vm.power) site.site.world.truth.violate(`${node} was stopped, although it could not start again`);
+  lasts({
+    kinds: ['volume unavailable'],
+    names: 'ide0',
+    end: async ({ way }) => {
+      await site.shell(way.command!, way.host);
+      await outages.reviveStorage(vm.host, 'nas');
+    },
+  });
+}
+
+/** All disks are shared. The nodes of a dead host start on a free one, as by HA. The holders of their data disks stay behind. */
+async function hostStaysOff({ site, scene, stack, tell, attempt }: Setting): Promise<void> {
+  const [host, free] = [scene.host(), stack.hosts.find((one) => scene.nodesOn(one).length === 0)];
+  const vms = scene.nodeVms().filter((vm) => vm.host === host);
+  tell(`${host} dies, and its nodes move to ${free}`);
+  await site.inProxmox(() => site.proxmox.byHand.killHost(host));
+  for (const { vmid } of vms)
+    await site.shell(['mv', `/etc/pve/nodes/${host}/qemu-server/${vmid}.conf`, `/etc/pve/nodes/${free}/qemu-server/`]);
+  await attempt(['start']);
+  site.text = edited(
+    site.text,
+    vms.map((vm) => ({ key: `nodes.${scene.nodeIn(vm)}.host`, value: free })),
+  );
 }

@@ -109,6 +109,23 @@ export class Outages {
     });
   }
 
+  /** The host reboots with another name. Its guests and its volumes stay. */
+  renameHost(old: string, name: string): Promise<void> {
+    const { byHand } = this.site.proxmox;
+    const { volumes } = this.pve.volumes as unknown as { volumes: Map<string, { host?: string }> };
+    return this.site.inProxmox(() => {
+      byHand.killHost(old);
+      this.pve.world.faults.clear('host-offline', old);
+      this.pve.hosts.find(old)!.name = name;
+      for (const vm of this.pve.vms.on(old)) vm.host = name;
+      for (const [key, volume] of [...volumes].filter(([, { host }]) => host === old)) {
+        volumes.delete(key);
+        volumes.set(key.replace(old, name), Object.assign(volume, { host: name }));
+      }
+      byHand.bootHost(name);
+    });
+  }
+
   /** The VM crashes, and the volume of its system disk is gone. Its configuration still names that volume. */
   loseSystemDisk(node: string): Promise<void> {
     const vm = this.pve.vms.find(this.machineOf(node).vmId)!;

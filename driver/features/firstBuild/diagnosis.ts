@@ -1,1 +1,0 @@
-export { type JoinProgress as Diagnosis, readJoinProgress as diagnoseJoin } from './machines';

@@ -5,7 +5,7 @@ import type { RollPlan } from '../plan/rollPlan';
 import type { StackStatus } from '../plan/stackStatus';
 import { isUnanswered } from '../plan/unanswered';
 import { CommandError, ExitCode } from '../run/exit';
-import type { Situation } from './situation/read';
+import type { SituationFinding } from './situation/read';
 
 /* The answers of `--exit-code`. What could not be read may differ, so it never counts as "nothing is pending". */
 
@@ -16,7 +16,7 @@ export interface ExitCodeFlag {
 /** @throws CommandError if the answer is not known. */
 export function exitCodeOfStatus(
   { edits, manualChanges, unread, state, causes = [], held = [] }: StackStatus,
-  situation: Situation | undefined,
+  situation: SituationFinding | undefined,
 ): ExitCode {
   if (
     edits.length + manualChanges.length + held.length > 0 ||

@@ -19,7 +19,7 @@ import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { RecordFile } from '../../features/rebuild/record';
 import type { RunNode } from '../../run/events';
 import { inSession } from '../inSession';
-import { AFTER_DESTROY, nextText } from '../situation/read';
+import { wayAfterDestroy } from '../situation/read';
 import type { RunSession } from '../../run/session';
 import { fingerprint } from '../../features/secrets/bundle';
 import { mustBeSame } from '../../features/secrets/copy';
@@ -160,7 +160,7 @@ async function destroyCluster(run: Run): Promise<{ done: string }> {
   if (deletesSecrets) record.remove();
   const again = etcd.snapshot
     ? `To build it again from its snapshot: ${proxOps('rebuild')}`
-    : nextText({ next: AFTER_DESTROY });
+    : wayAfterDestroy().text;
   const next = held && !deletesSecrets ? again : `To build a new one: ${proxOps('up')}`;
   return { done: [`The cluster ${name} is destroyed. ${next}`, ...dataVmLines(dataVms)].join('\n') };
 }

@@ -16,7 +16,7 @@ import { stackStatus, type StackStatus } from '../../plan/stackStatus';
 import { pauseText, readPause } from '../../rollout/guards/pause';
 import { keptLines } from '../../rollout/common/outcome';
 import { stackConfig } from '../../stack/stackFile';
-import { readSituation, type Situation, situationText } from '../situation/read';
+import { readSituation, type SituationFinding, situationText } from '../situation/read';
 import { type ExitCodeFlag, exitCodeOfStatus } from '../pending';
 import { whyWaiting } from '../../features/automation/waiting';
 import { projectFrom, type CommonOptions } from './options';
@@ -62,7 +62,7 @@ export async function statusCommand(options: CommonOptions & ExitCodeFlag): Prom
 /** `status` is undefined while the Kubernetes API does not answer. */
 export async function readStackStatus(
   stack: ReadableStack,
-): Promise<{ situation: Situation | undefined; status: StackStatus | undefined }> {
+): Promise<{ situation: SituationFinding | undefined; status: StackStatus | undefined }> {
   const situation = await readSituation(stack);
   return { situation, status: situation && !situation.answers ? undefined : await stackStatus(stack) };
 }
@@ -116,7 +116,7 @@ function currentNode({ name }: NodePlan, state: ClusterState): ClusterState['nod
 }
 
 /** @param waiting why the edits have not been applied. */
-export function statusText(status: StackStatus, situation: Situation | undefined, waiting?: string): string {
+export function statusText(status: StackStatus, situation: SituationFinding | undefined, waiting?: string): string {
   const { nodes, state, edits, causes = [], withoutVm = [] } = status;
   const rows = nodes.map((node) => {
     const current = currentNode(node, state);
@@ -152,7 +152,7 @@ function hidesNodes({ cause: { kind, isDown } }: Diagnosed): boolean {
 }
 
 /** The edits that wait for a rollout, or that nothing differs. */
-function staleLines(status: StackStatus, situation: Situation | undefined): string[] {
+function staleLines(status: StackStatus, situation: SituationFinding | undefined): string[] {
   const { manualChanges, unread, state, causes = [], held = [] } = status;
   const unknown = unread.length > 0 ? [whyUnread(status)] : [];
   const edits = editLines(status.edits).map((line) => `  ${line}`);

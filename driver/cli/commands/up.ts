@@ -31,7 +31,7 @@ import { whyNotDone } from '../../rollout/guards/inEffect';
 import type { RollPlan } from '../../plan/rollPlan';
 import type { RunSession } from '../../run/session';
 import { readState, type StackState } from '../../engine/state/state';
-import { readSituation, type Situation, situationText } from '../situation/read';
+import { readSituation, type SituationFinding, situationText } from '../situation/read';
 import { projectFrom, type RunOptions } from './options';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { say } from '../../../tools/print';
@@ -239,7 +239,7 @@ async function confirmUsersLosses({ aside }: RunSession, losses: UsersLoss[], ye
 export function upText(
   cluster: string,
   { isNew, hasChanged, differing = [] }: Record<'isNew' | 'hasChanged', boolean> & { differing?: string[] },
-  situation: Situation | undefined,
+  situation: SituationFinding | undefined,
 ): string {
   const unchanged = differing.length > 0 ? 'Nothing was changed' : 'Nothing had to be changed';
   const result = hasChanged

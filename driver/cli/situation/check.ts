@@ -35,7 +35,7 @@ export async function checkSituation(
   if (!situation || !reaction) return;
   const wantsReport = WANTS_REPORT.some((option) => option in options);
   if (reaction === 'notes' || (reaction === 'reports' && wantsReport)) return note(situationText(situation, command));
-  const message = `This command cannot run, because ${situation.cause}. ${nextText(situation)}`;
+  const message = `This command cannot run, because ${situation.found}. ${nextText(situation)}`;
   // Scripts know exit code 1 for a stack without a cluster.
   throw new Refused(message, row.exitCode ?? (situation.kind === 'not built' ? ExitCode.error : ExitCode.blocked));
 }

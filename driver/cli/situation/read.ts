@@ -2,7 +2,8 @@ import { existsSync } from 'node:fs';
 import { readLeaseRecord, type RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import { isHeld } from '@prox-ops/operations/preflight/rules/cluster/lease';
 import { tryRead, type UnreadFact, valueOf } from '@prox-ops/operations/runtime/read';
-import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import type { FindingWith, WayOut } from '@prox-ops/operations/runtime/findings/finding';
+import { command, commandAfter } from '@prox-ops/operations/runtime/findings/ways';
 import { named, capitalized } from '@prox-ops/operations/runtime/words';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
@@ -22,28 +23,33 @@ import { causeLines } from '../../show/findings';
 
 export type SituationKind = 'not built' | 'destroyed' | 'off' | 'unreachable' | 'host drained' | 'half rolled';
 
-/** Why the cluster is not simply running, and the one command that leads on. */
-export interface Situation {
+/** The finding that says why the cluster is not simply running. Its `found` is a clause that can follow "because". */
+export type SituationFinding = FindingWith<'found'> & {
   kind: SituationKind;
-  /** A clause that can follow "because". */
-  cause: string;
-  /** The command, without `prox-ops`, and the words that introduce it. Absent: `causes` have the ways out. */
-  next?: [purpose: string, command: string];
-  /** Why the cluster is unreachable, or why a run has not finished. */
+  /** Why the cluster is unreachable, or why a run has not finished. Then they have the ways out. */
   causes?: Diagnosed[];
-  /** A further sentence. */
-  note?: string;
   /** The Kubernetes API answers, so the nodes and the lease can be read. */
   answers?: true;
+};
+
+export function situation(kind: SituationKind, clause: string, next?: WayOut): SituationFinding {
+  const message = `${capitalized(clause)}.`;
+  return {
+    kind,
+    severity: 'blocker',
+    topic: 'reachability',
+    object: 'the cluster',
+    found: clause,
+    message,
+    ...(next && { next }),
+  };
 }
 
-export const AFTER_DESTROY: NonNullable<Situation['next']> = [
-  'To build it again, empty unless you add --snapshot FILE',
-  'rebuild',
-];
+export function wayAfterDestroy(): WayOut {
+  return command('build it again, empty unless you add --snapshot FILE', 'rebuild');
+}
 
-/** With a short timeout: after a power cut, someone waits for the answer. */
-/** Milliseconds for a request to Proxmox. */
+/** Milliseconds for a request to Proxmox. They are few, because after a power cut someone waits for the answer. */
 const PATIENCE = 5_000;
 
 /**
@@ -52,7 +58,7 @@ const PATIENCE = 5_000;
  * @returns undefined if the cluster runs, also while another run is at work in it.
  * @throws CommandError if the stack file, the state or the credentials cannot be read.
  */
-export async function readSituation(stack: ReadableStack, explains = true): Promise<Situation | undefined> {
+export async function readSituation(stack: ReadableStack, explains = true): Promise<SituationFinding | undefined> {
   const [config, state] = await readStack(stack);
   if (!state.isBuilt()) return withoutCluster(stack, config, state);
   const { apiServers, kubernetes } = await connectCluster(stack, config);
@@ -71,7 +77,7 @@ export async function readSituation(stack: ReadableStack, explains = true): Prom
     const causes = lease?.inProgress.some(({ installBoot }) => installBoot) ? await causesOfUpgrade(stack) : [];
     // Another `roll` would not finish such a node.
     return {
-      ...(causes.length > 0 ? { kind: unfinished.kind, cause: unfinished.cause, causes } : unfinished),
+      ...(causes.length > 0 ? { ...situation('half rolled', unfinished.found), causes } : unfinished),
       answers: true,
     };
   }
@@ -82,21 +88,19 @@ export async function readSituation(stack: ReadableStack, explains = true): Prom
 }
 
 /** `readSituation` from the state alone, without a request to the cluster or to Proxmox. */
-export async function recordedSituation(stack: ReadableStack): Promise<Situation | undefined> {
+export async function recordedSituation(stack: ReadableStack): Promise<SituationFinding | undefined> {
   const [config, state] = await readStack(stack);
   return state.isBuilt() ? halfRolled(state.halfReplacedNodes()) : withoutCluster(stack, config, state);
 }
 
 /** @param running the command that runs. It is not advised to itself. */
-export function situationText(situation: Situation, running?: string): string {
-  const { cause, next, note } = situation;
-  const isRunning = next !== undefined && next[1] === running;
-  const sentences = [`${capitalized(cause)}.`, note, !isRunning && nextText(situation)];
-  return sentences.filter(Boolean).join(' ');
+export function situationText(found: SituationFinding, running?: string): string {
+  const isRunning = running !== undefined && found.next?.command?.slice(1).join(' ') === running;
+  return [found.message, !isRunning && nextText(found)].filter(Boolean).join(' ');
 }
 
-export function nextText({ next, causes = [] }: Pick<Situation, 'next' | 'causes'>): string {
-  return next ? `${next[0]}: ${proxOps(next[1])}` : causeLines(causes).join('\n');
+export function nextText({ next, causes = [] }: SituationFinding): string {
+  return next?.text ?? causeLines(causes).join('\n');
 }
 
 /** In a power cut, the key of sops may be out of reach. */
@@ -104,39 +108,36 @@ function readStack(stack: ReadableStack): Promise<[StackConfig, StackState]> {
   return Promise.all([stackConfig(stack, { runsSops: false }), readState(stack)]);
 }
 
-function withoutCluster(stack: ReadableStack, { cluster, nodes }: StackConfig, state: StackState): Situation {
+function withoutCluster(stack: ReadableStack, { cluster, nodes }: StackConfig, state: StackState): SituationFinding {
   const subject = `the cluster ${cluster.name}`;
   const hasSecrets = state.resources().some(({ type }) => type === SECRETS_TYPE);
   const hasVms = Object.entries(nodes).some(([name, { metal }]) => !metal && state.hasVm(name));
   const record = new RecordFile(stack.workspace.workDir, stack.name);
   // Before a rebuild has begun, all VMs are left over from the teardown.
   if (hasSecrets && existsSync(record.path) && !(hasVms && record.peek()?.begun === false))
-    return { kind: 'destroyed', cause: `${subject} is not rebuilt yet`, next: ['To rebuild it', 'rebuild'] };
+    return situation('destroyed', `${subject} is not rebuilt yet`, command('rebuild it', 'rebuild'));
   // A teardown leaves the credentials in the outputs. A first build has none before the bootstrap.
   if (hasSecrets && state.hasCredentials() && !state.isBootstrapped())
     return hasVms
-      ? { kind: 'destroyed', cause: `${subject} is partly destroyed`, next: ['To delete the rest', 'destroy'] }
-      : { kind: 'destroyed', cause: `${subject} is destroyed`, next: AFTER_DESTROY };
+      ? situation('destroyed', `${subject} is partly destroyed`, command('delete the rest', 'destroy'))
+      : situation('destroyed', `${subject} is destroyed`, wayAfterDestroy());
   return hasVms
-    ? { kind: 'not built', cause: `${subject} is only partly built`, next: ['To finish it', 'up'] }
-    : { kind: 'not built', cause: `${subject} is not built yet`, next: ['To build it', 'up'] };
+    ? situation('not built', `${subject} is only partly built`, command('finish it', 'up'))
+    : situation('not built', `${subject} is not built yet`, command('build it', 'up'));
 }
 
-function drainedHost(host: string, { inProgress }: RolloutLease): Situation {
+function drainedHost(host: string, { inProgress }: RolloutLease): SituationFinding {
   const isComplete = inProgress.every(({ step }) => step === 'shutdown');
   const nodes = inProgress.map(({ node }) => node);
-  return {
-    kind: 'host drained',
-    cause: `the host ${host} is ${isComplete ? 'drained' : 'partly drained'}, with ${named(nodes)} out of service`,
-    next: ['When the work on that host is done', `host resume ${host}`],
-    answers: true,
-  };
+  const clause = `the host ${host} is ${isComplete ? 'drained' : 'partly drained'}, with ${named(nodes)} out of service`;
+  const next = commandAfter('When the work on that host is done', 'host', 'resume', host);
+  return { ...situation('host drained', clause, next), answers: true };
 }
 
-function halfRolled(nodes: string[]): Situation | undefined {
+function halfRolled(nodes: string[]): SituationFinding | undefined {
   if (nodes.length === 0) return undefined;
   const cause = `an earlier run has not finished ${named(nodes)}, which may be out of service`;
-  return { kind: 'half rolled', cause, next: ['To finish its work', 'roll'] };
+  return situation('half rolled', cause, command('finish its work', 'roll'));
 }
 
 async function withoutApi(
@@ -144,7 +145,7 @@ async function withoutApi(
   config: StackConfig,
   trouble: UnreadFact,
   explains: boolean,
-): Promise<Situation> {
+): Promise<SituationFinding> {
   const subject = `the cluster ${config.cluster.name}`;
   const cause = `${subject} ${trouble.status === undefined ? 'does not answer' : 'refuses the credentials'}`;
   const client = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack), PATIENCE);
@@ -153,9 +154,10 @@ async function withoutApi(
   const mayBeOff = controlPlanes.every(({ vmId }) =>
     valueOf(proxmox)?.guests.some((one) => one.vmid === vmId && !one.running),
   );
-  if (!explains && !mayBeOff) return { kind: 'unreachable', cause };
+  if (!explains && !mayBeOff) return situation('unreachable', cause);
   const { causes, facts } = await diagnoseCluster(stack, 'causes', { kubernetes: trouble, proxmox });
-  return controlPlanes.every(({ name }) => firstCause(causes, name)?.cause.kind === 'vm stopped')
-    ? { kind: 'off', cause: `${subject} is off`, note: restoredText(facts), next: ['To start it', 'start'] }
-    : { kind: 'unreachable', cause, causes };
+  const isOff = controlPlanes.every(({ name }) => firstCause(causes, name)?.cause.kind === 'vm stopped');
+  if (!isOff) return { ...situation('unreachable', cause), causes };
+  const off = situation('off', `${subject} is off`, command('start it', 'start'));
+  return { ...off, message: `${off.message} ${restoredText(facts)}`.trim() };
 }

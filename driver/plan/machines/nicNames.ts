@@ -47,7 +47,7 @@ export interface NicChange {
 }
 
 /** Why a name is gone, and what keeps it. */
-interface Cause {
+interface LostName {
   because: string;
   toKeep: string;
 }
@@ -87,7 +87,7 @@ export async function renamedNics(sources: NicSources, planned: NodePlan, change
   });
 }
 
-async function goneNames(sources: NicSources, node: NodePlan, change: NicChange): Promise<Map<string, Cause>> {
+async function goneNames(sources: NicSources, node: NodePlan, change: NicChange): Promise<Map<string, LostName>> {
   const known = sources.state.ofNode(node.name).find(({ type }) => type === VM_TYPE);
   const vm = known && (await sources.proxmox.vm(Number(known.inputs['vmId'])));
   if (!vm?.config) return new Map();
@@ -101,8 +101,8 @@ async function goneNames(sources: NicSources, node: NodePlan, change: NicChange)
   const ofImage = nics.length > 0 && change.image ? await otherScheme(sources, node, change, isPredictable) : undefined;
   return new Map(
     nics.flatMap(({ name, mac }) => {
-      const cause = ofImage ?? (change.devices ? otherPlace(node, options, name, mac) : undefined);
-      return cause ? [[name, cause] as const] : [];
+      const lost = ofImage ?? (change.devices ? otherPlace(node, options, name, mac) : undefined);
+      return lost ? [[name, lost] as const] : [];
     }),
   );
 }
@@ -112,9 +112,9 @@ async function otherScheme(
   { name, address, variant }: NodePlan,
   { image }: NicChange,
   isPredictable: boolean,
-): Promise<Cause | undefined> {
+): Promise<LostName | undefined> {
   const key = `talos.kernelArgs.${variant}`;
-  const fromImage: Cause | undefined =
+  const fromImage: LostName | undefined =
     hasPredictableNames(config.talos.kernelArgs[variant] ?? []) === isPredictable
       ? undefined
       : isPredictable
@@ -142,7 +142,12 @@ async function otherScheme(
   };
 }
 
-function otherPlace({ name: node, nics, vm }: NodePlan, live: VmOptions, name: string, mac: string): Cause | undefined {
+function otherPlace(
+  { name: node, nics, vm }: NodePlan,
+  live: VmOptions,
+  name: string,
+  mac: string,
+): LostName | undefined {
   const [macs, next] = [macsOf(live), nics.map((nic) => nic.mac.toLowerCase())];
   const slot = macs.indexOf(mac);
   // eth0, eth1 and so on leave no gap for an empty slot.

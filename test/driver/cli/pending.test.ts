@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import { exitCodeOfPlan, exitCodeOfStatus } from '../../../driver/cli/pending';
-import type { Situation } from '../../../driver/cli/situation/read';
+import { situation, type SituationFinding } from '../../../driver/cli/situation/read';
 import type { RollPlan } from '../../../driver/plan/rollPlan';
 import { manualChange } from '../../../driver/plan/drift/manualChange';
 import type { StackStatus } from '../../../driver/plan/stackStatus';
@@ -15,10 +15,10 @@ const NODE_OUT = { inProgress: [{ node: 'w1' }] } as RolloutLease;
 const NOT_KNOWN = { exitCode: 1, message: /^It is not known whether something is pending\./ };
 
 describe('status --exit-code', () => {
-  const codeOf = (status: Partial<StackStatus>, situation?: Situation): number =>
+  const codeOf = (status: Partial<StackStatus>, found?: SituationFinding): number =>
     exitCodeOfStatus(
       { nodes: [], state: { nodes: [] }, installed: {}, edits: [], manualChanges: [], unread: [], ...status },
-      situation,
+      found,
     );
 
   it('is 0 if all nodes were read and none differs', () => assert.equal(codeOf({}), 0));
@@ -29,7 +29,7 @@ describe('status --exit-code', () => {
 
   it('is 7 while a node is out of service', () => {
     assert.equal(codeOf({ state: { nodes: [], lease: NODE_OUT } }), 7);
-    assert.equal(codeOf({}, { kind: 'half rolled', cause: '', next: ['', 'roll'], answers: true }), 7);
+    assert.equal(codeOf({}, situation('half rolled', '')), 7);
   });
 
   it('is 1 for a node that does not answer, unless another one differs', () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
+import { commandAfter } from '@prox-ops/operations/runtime/findings/ways';
 import { statusText } from '../../../driver/cli/commands/status';
-import type { Situation } from '../../../driver/cli/situation/read';
+import { situation, type SituationFinding } from '../../../driver/cli/situation/read';
 import { manualChange } from '../../../driver/plan/drift/manualChange';
 import type { StackStatus } from '../../../driver/plan/stackStatus';
 
@@ -9,11 +10,11 @@ describe('what status says below its table', () => {
     edits: [{ node: 'w1', of: 'release', setting: 'talos', found: 'v1.12.4', wanted: 'v1.13.0' } as const],
   };
 
-  const DRAINED: Situation = { kind: 'host drained', cause: 'pve2 is drained', next: ['Then', 'host resume pve2'] };
+  const DRAINED = situation('host drained', 'pve2 is drained', commandAfter('Then', 'host', 'resume', 'pve2'));
 
-  function lines(status: Partial<StackStatus>, situation?: Situation): string[] {
+  function lines(status: Partial<StackStatus>, found?: SituationFinding): string[] {
     const all = { nodes: [], state: { nodes: [] }, installed: {}, edits: [], manualChanges: [], unread: [], ...status };
-    return statusText(all, situation)
+    return statusText(all, found)
       .split('\n')
       .filter((line) => !/^[┌│├└]/.test(line));
   }

@@ -77,7 +77,7 @@ export interface Finding {
 }
 
 /** A finding of a rule that always fills in these fields. */
-export type FindingWith<Field extends keyof Finding> = Finding & Required<Pick<Finding, Field>>;
+export type FindingWith<Field extends keyof Finding> = Finding & { [One in Field]-?: NonNullable<Finding[One]> };
 
 /** An edit of the stack file. `key` is a path like `nodes.w1.host`. */
 export interface StackEdit {

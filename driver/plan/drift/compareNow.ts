@@ -1,7 +1,7 @@
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import type { Lists } from '@prox-ops/operations/diagnosis/facts';
 import { listNodes } from '@prox-ops/operations/diagnosis/readFacts';
-import { connectKubernetes } from '../../engine/access/access';
+import { connectCluster } from '../../engine/access/access';
 import type { ReadableStack } from '../../engine/state/directRead';
 import { readState } from '../../engine/state/state';
 import { stackConfig } from '../../stack/stackFile';
@@ -9,6 +9,7 @@ import { compareCluster, type Comparison, type Depth, type WithValues } from './
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { clusterPorts } from '../../engine/access/ports';
 import { CommandError } from '../../run/exit';
+import { ClusterView } from '@prox-ops/operations/cluster/view';
 
 /** `compareCluster` for a caller that needs the Kubernetes API, and waits for it. @throws Error if it does not answer. */
 export async function compareNow(stack: ReadableStack, what: Depth): Promise<Comparison & WithValues> {
@@ -16,7 +17,7 @@ export async function compareNow(stack: ReadableStack, what: Depth): Promise<Com
   return diagnoseCluster(
     stack,
     what,
-    await listNodes(await connectKubernetes(stack, config), config.rollout.leaseNamespace),
+    await listNodes(new ClusterView(await connectCluster(stack, config), []), config.rollout.leaseNamespace),
   );
 }
 

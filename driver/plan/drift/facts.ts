@@ -17,6 +17,7 @@ import { mappingsInList } from '../machines/documents';
 import { planPorts } from '../ports';
 import { readInstallations } from './installations';
 import type { ReadConfigurations } from '../readOnce';
+import { ClusterView } from '@prox-ops/operations/cluster/view';
 
 export interface StackAndState {
   config: StackConfig;
@@ -54,7 +55,7 @@ export async function readClusterFacts(
     caCertificates: ownCaCertificates(state),
     etcdQuota: etcdQuotaOf(state, members),
   };
-  return readFacts(await connectCluster(stack, config), expected, lists);
+  return readFacts(new ClusterView(await connectCluster(stack, config), []), expected, lists);
 }
 
 /** @param isBetweenVms the etcd of the only control plane is saved for its next VM, so `roll` can finish that node. */

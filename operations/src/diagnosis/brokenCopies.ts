@@ -8,8 +8,8 @@ import { readStorage, type StorageSnapshot } from '../storage/guard.js';
 import { readView } from '../storage/linstor/placement.js';
 import { type DiagnosisFacts, type NodeFacts, kubernetesNodeOf } from './facts.js';
 import { isRecordedAsSafe } from '../dataDisk/custody.js';
-
-type Clients = Pick<Session, 'kubernetes' | 'talos' | 'linstor'>;
+import type { ClusterView } from '../cluster/view.js';
+import type { StorageSource } from '../storage/backend.js';
 
 /** What the preflight needs to know whether a new VM would lose data. */
 export type LossSettings = AcceptanceSettings & Pick<Settings, 'rawVolumeOnSystemDisk'>;
@@ -19,22 +19,23 @@ export type LossSettings = AcceptanceSettings & Pick<Settings, 'rawVolumeOnSyste
  * @param settings absent: no loss is accepted.
  */
 export async function readBrokenCopies(
-  { kubernetes, talos, linstor }: Clients,
+  view: ClusterView,
   facts: DiagnosisFacts,
   broken: NodeFacts[],
   settings: LossSettings = {},
 ): Promise<void> {
+  const { kubernetes, talos, linstor } = view.session;
   const isOffline = ({ member }: NodeFacts): boolean => {
     const node = kubernetesNodeOf(facts, member);
     return node !== undefined && isUnreachable(node);
   };
   // `rollout.acceptMissing` excuses another broken node, but not its replicas.
   const offline = broken.length > 1 ? broken.filter(isOffline) : [];
-  const storage = valueOf(
-    await tryRead(() =>
-      readStorage({ kubernetes, linstor: async () => (linstor && offline.length > 0 ? readView(linstor) : 'ignored') }),
-    ),
-  );
+  const source: StorageSource = {
+    kubernetes,
+    linstor: async () => (linstor && offline.length > 0 ? view.once(readView, linstor) : 'ignored'),
+  };
+  const storage = valueOf(await tryRead(async () => readStorage(source, await view.objects())));
   const replicated = storage?.systems.filter((system) => 'obstacles' in system);
   for (const node of offline)
     node.hasOfflineReplicas = replicated?.some((system) => system.copies(node.member.name).length > 0) ?? true;
@@ -43,7 +44,7 @@ export async function readBrokenCopies(
 }
 
 async function onlyCopies(
-  talos: Clients['talos'],
+  talos: Session['talos'],
   storage: StorageSnapshot,
   { member, machine }: NodeFacts,
   settings: LossSettings,

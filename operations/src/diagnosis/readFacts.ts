@@ -1,6 +1,6 @@
 import type { ApiServers } from '../clients/apiServers.js';
 import { fewAtOnce } from '../clients/askNodes.js';
-import { holds, type Node, talosAddress } from '../clients/kubernetesObjects.js';
+import { holds, talosAddress } from '../clients/kubernetesObjects.js';
 import { isUuidOf, otherMachineAt } from '../clients/ownMachine.js';
 import { readNicAddresses } from '../clients/proxmox/guestAgent.js';
 import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
@@ -24,11 +24,14 @@ import {
   type NodeFacts,
   kubernetesNodeOf,
   type VmFacts,
+  listedMembers,
 } from './facts.js';
 import { isUnreachableVm } from './sharedOutage.js';
 import { findUnavailableVolume } from './unavailableVolume.js';
 import { readUnmetCondition } from './unmetCondition.js';
 import { readVmDisks } from './vmDisks.js';
+import type { ClusterView } from '../cluster/view.js';
+import type { Settings } from '../runtime/contract/contract.js';
 
 type Clients = Pick<Session, 'kubernetes' | 'apiServers' | 'talos' | 'proxmox' | 'linstor'>;
 
@@ -50,18 +53,19 @@ export interface ClusterInState extends Pick<DiagnosisFacts, 'etcdQuota' | 'expi
 /**
  * Asks Proxmox, Talos and Kubernetes about the nodes. None of them needs another, and no request is repeated, so this takes
  * seconds also while the cluster is down. A machine is asked only if something is wrong with its node. Never throws.
- * @param known is not read again.
+ * @param known what the caller has read in another way, such as with all retries.
  */
 export async function readFacts(
-  clients: Clients,
+  view: ClusterView,
   expected: ClusterInState,
   known: Partial<Lists> = {},
 ): Promise<DiagnosisFacts> {
   const { members, caCertificates: own = {}, etcdQuota, expiredOn, etcdSnapshot } = expected;
+  const clients = view.session;
   const hasVms = members.some(({ vm }) => vm !== undefined);
   const [proxmox, cluster] = await Promise.all([
-    known.proxmox ?? (hasVms ? tryRead(() => clients.proxmox.site()) : undefined),
-    known.kubernetes ? { kubernetes: known.kubernetes } : readKubernetes(clients, expected),
+    known.proxmox ?? (hasVms ? tryRead(() => view.site()) : undefined),
+    known.kubernetes ? { kubernetes: known.kubernetes } : readKubernetes(view, expected),
   ]);
   const lists = { ...known, proxmox, ...cluster };
   const all = [...members, ...leftovers(lists, expected)];
@@ -95,12 +99,28 @@ export async function readFacts(
     if (answer.machine !== 'ours' || node.otherUuid !== undefined)
       node.reportedAddress ??= await leasedAddress(clients, facts, member);
   });
-  await readCopies(clients, facts, expected);
+  await readCopies(view, facts, expected);
   return facts;
 }
 
+/** The same for a step. It has no state, so its nodes are those that Kubernetes, etcd and Proxmox list. Never throws. */
+export async function readListedFacts(
+  view: ClusterView,
+  settings: Settings,
+  apiServers?: Lists['apiServers'],
+): Promise<DiagnosisFacts> {
+  const [kubernetes, etcd, proxmox] = await Promise.all([
+    tryRead(() => view.nodes()),
+    tryRead(() => view.etcd()),
+    tryRead(() => view.site()),
+  ]);
+  const lists = { kubernetes, etcd, proxmox, apiServers };
+  const members = listedMembers(lists, settings.goneNodes);
+  return readFacts(view, { members, settings, leaseNamespace: settings.leaseNamespace }, lists);
+}
+
 /** A machine that is off has another way out than a replacement. */
-async function readCopies(clients: Clients, facts: DiagnosisFacts, { settings }: ClusterInState): Promise<void> {
+async function readCopies(view: ClusterView, facts: DiagnosisFacts, { settings }: ClusterInState): Promise<void> {
   const broken = facts.nodes.filter(
     ({ member, etcd, apiServer }) =>
       isBroken(kubernetesNodeOf(facts, member)) ||
@@ -108,7 +128,7 @@ async function readCopies(clients: Clients, facts: DiagnosisFacts, { settings }:
       (etcd !== undefined && !('value' in etcd)),
   );
   if ('value' in facts.kubernetes && broken.some((node) => mayRun(facts, node)))
-    await readBrokenCopies(clients, facts, broken, settings);
+    await readBrokenCopies(view, facts, broken, settings);
 }
 
 /**
@@ -141,18 +161,18 @@ function leftovers({ kubernetes, lease }: Lists, { names }: ClusterInState): Mem
     .map(({ metadata: { name } }) => ({ name, role: 'worker', address: '', isLeftover: true }));
 }
 
-async function readKubernetes(clients: Clients, { members, leaseNamespace }: ClusterInState): Promise<Lists> {
+async function readKubernetes(view: ClusterView, { members, leaseNamespace }: ClusterInState): Promise<Lists> {
   const addresses = members.filter(({ role }) => role === 'controlplane').map(({ address }) => address);
-  const unknown = await apiTrouble(clients.apiServers, addresses);
+  const unknown = await view.apiTrouble(addresses);
   if (unknown) return { kubernetes: unknown };
-  return listNodes(clients.kubernetes, leaseNamespace).catch((error: unknown) => ({ kubernetes: unknownOf(error) }));
+  return listNodes(view, leaseNamespace).catch((error: unknown) => ({ kubernetes: unknownOf(error) }));
 }
 
 /** With the usual retries. @throws if the Kubernetes API does not answer. */
-export async function listNodes(kubernetes: Session['kubernetes'], leaseNamespace: string): Promise<Lists> {
-  const [lease, value = []] = await Promise.all([
-    readLeaseRecord(kubernetes, leaseNamespace),
-    kubernetes.list<Node>('/api/v1/nodes'),
+export async function listNodes(view: ClusterView, leaseNamespace: string): Promise<Lists> {
+  const [lease, value] = await Promise.all([
+    view.once(readLeaseRecord, view.session.kubernetes, leaseNamespace),
+    view.nodes(),
   ]);
   return { kubernetes: { value }, lease };
 }

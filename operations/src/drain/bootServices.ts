@@ -32,9 +32,8 @@ interface OwnNeed {
 }
 
 /** Before the drain. @throws PreconditionFailed if the node's next boot needs a server that cannot run without it. */
-export async function refuseUnbootable(step: Step): Promise<void> {
+export async function refuseUnbootable(step: Step, { view }: { view: ClusterView }): Promise<void> {
   const { settings, node } = step;
-  const view = ClusterView.of(step);
   const needs = (await servedByCluster(step, view)).map(({ need }) => need);
   if (needs.length === 0) return;
   const kubernetes = await tryRead(() => readKubernetesState(view, settings));

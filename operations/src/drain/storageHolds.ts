@@ -9,6 +9,7 @@ import { readStorage } from '../storage/guard.js';
 import { isGuardedByStorage } from '../storage/parts.js';
 import { keepHolding } from '../storageSteps/storageSettings.js';
 import { podId } from '../workloads/replicas.js';
+import { ClusterView } from '../cluster/view.js';
 
 /** Milliseconds. A budget usually refuses for a moment, and an answer needs all volumes and pods of the cluster. */
 const ASK_EVERY = 10_000;
@@ -83,7 +84,10 @@ export class StorageHolds {
   private async ask(pods: Pod[]): Promise<Map<string, DrainHold>> {
     const { kubernetes } = this.step.session;
     // LINSTOR has no budget, and its controller may be among the evicted pods.
-    const { systems } = await readStorage({ kubernetes, linstor: () => Promise.resolve('ignored') });
+    const { systems } = await readStorage(
+      { kubernetes, linstor: () => Promise.resolve('ignored') },
+      await ClusterView.of(this.step).objects(),
+    );
     return new Map(
       pods.flatMap((pod) =>
         systems.flatMap((system) => system.drainHold?.(pod) ?? []).map((hold) => [podId(pod), hold] as const),

@@ -3,7 +3,6 @@ import { waitForFlux } from '../checks/fluxBeforeDrain.js';
 import { healthBeforeDrain, keepBaseline } from '../checks/healthBeforeDrain.js';
 import { recordNamePaths } from '../checks/outsideNames.js';
 import { ownChecksBefore } from '../checks/own/steps.js';
-import type { Node } from '../clients/kubernetesObjects.js';
 import { type HeldLease, recordProgress } from '../lease/rolloutLease.js';
 import { recordManualMetadata } from '../node/recreatedNode.js';
 import { recordServed } from '../node/servedRecords.js';
@@ -12,6 +11,7 @@ import { prepareAbsence } from '../storageSteps/keptStorage.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { type LeavingNode, NODE_RULES } from './nodeRules.js';
+import { ClusterView } from '../cluster/view.js';
 
 /**
  * The first step of a node: waits for what passes, asks the rules, and records what must be true again after its return.
@@ -25,20 +25,21 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
   if (lease.wasInService) await ownChecksBefore(step);
   const failedFlux = await waitForFlux(step, lease);
 
+  const view = ClusterView.of(step);
   const leaving: LeavingNode = {
     ctx,
     lease,
     hasVm: await plannedVm(step),
-    nodes: once(async () => (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? []),
+    view,
     health: once(() =>
-      healthBeforeDrain({ session, settings, access: inputs.access, clock: ctx.clock }, undefined, failedFlux),
+      healthBeforeDrain({ session, settings, access: inputs.access, clock: ctx.clock }, view, failedFlux),
     ),
   };
   for (const rule of NODE_RULES) if (rule.beforeNode(leaving)) await rule.refuse(step, leaving);
 
   await prepareAbsence(step, lease.wasInService);
   await keepBaseline(step, lease, await leaving.health());
-  if (!(await recordServed(step, lease, await leaving.nodes()))) {
+  if (!(await recordServed(step, lease, await view.nodes()))) {
     // What it has waited for is in that baseline.
     if (lease.wasInService) await recordProgress(step, { before: {} });
     return checkBeforeDrain(step, lease);

@@ -1,11 +1,9 @@
 import type { HealthReport } from '../checks/runner.js';
 import type { Node } from '../clients/kubernetesObjects.js';
 import { apiServerProblems } from '../cluster/apiServers.js';
-import { type EtcdView, memberAt, readEtcd } from '../cluster/etcdView.js';
-import type { Diagnosed } from '../diagnosis/cause.js';
+import { type EtcdView, memberAt } from '../cluster/etcdView.js';
 import { causesOf } from '../diagnosis/causes.js';
-import { listedMembers, type Lists } from '../diagnosis/facts.js';
-import { readFacts } from '../diagnosis/readFacts.js';
+import { readListedFacts } from '../diagnosis/readFacts.js';
 import { type HeldLease, otherMembersOut } from '../lease/rolloutLease.js';
 import { causesIn } from '../preflight/causes.js';
 import { changeOf, runnerOf } from '../preflight/ownChange.js';
@@ -13,13 +11,13 @@ import { preconditions } from '../preflight/preconditions.js';
 import { emptyDirLosses } from '../preflight/rules/storage/lostEmptyDirs.js';
 import { refuseBlockers } from '../runtime/findings/finding.js';
 import { refuseLosses } from '../runtime/findings/loss.js';
-import { tryRead } from '../runtime/read.js';
 import type { Step } from '../step/step.js';
 import type { StorageSystem } from '../storage/backend.js';
 import { alwaysEvacuates } from '../storageSteps/keptStorage.js';
 import { stepKeepsDisk } from '../storageSteps/stepFate.js';
-import { storageNow } from '../storageSteps/stepStorage.js';
+import { storageIn } from '../storageSteps/stepStorage.js';
 import { refuseLastCopies } from '../storageSteps/storageGuard.js';
+import type { ClusterView } from '../cluster/view.js';
 
 /** Seconds for a storage system to answer. Short, because no drain has moved its controller yet. */
 const STORAGE_ANSWERS = 10;
@@ -31,20 +29,21 @@ const STORAGE_ANSWERS = 10;
 export async function checkCluster(
   step: Step,
   { progress, wasInService }: HeldLease,
-  nodes: Node[],
+  view: ClusterView,
   readHealth: () => Promise<HealthReport>,
 ): Promise<void> {
   const { session, settings, ctx } = step;
   const { access } = step.inputs;
   const away = await otherMembersOut(step);
-  const [health, etcd, storage] = await Promise.all([
+  const [nodes, health, etcd, storage] = await Promise.all([
+    view.nodes(),
     readHealth(),
-    readEtcd(session.talos, access.controlPlanes),
-    storageNow(step, STORAGE_ANSWERS),
+    view.etcd(),
+    storageIn(step, view, STORAGE_ANSWERS),
   ]);
   const apiServers = await apiServerProblems(session.apiServers, etcd, step.node.address);
-  const lists = { kubernetes: { value: nodes }, etcd: { value: etcd }, apiServers };
-  const present = { ...lists, kubernetes: { value: nodes.filter(({ metadata }) => !away.includes(metadata.name)) } };
+  const inService = nodes.filter(({ metadata }) => !away.includes(metadata.name));
+  const present = { kubernetes: { value: inService }, etcd: { value: etcd }, apiServers };
   const facts = {
     nodes,
     etcd,
@@ -62,20 +61,14 @@ export async function checkCluster(
   const intent = { changes: [changeOf(step)], settings, runner: runnerOf(step), keeps, away, begun };
   const found = preconditions(facts, intent);
   if (found.some(({ severity, brokenNode }) => severity === 'blocker' && brokenNode !== undefined)) {
-    const causes = causesIn(present, await causesNow(step, lists), { settings });
+    // Proxmox and the machines know why other nodes are broken.
+    const causes = causesIn(present, causesOf(await readListedFacts(view, settings, apiServers)), { settings });
     refuseBlockers(preconditions({ ...facts, causes }, intent));
   }
   refuseBlockers(found);
   if (!ctx.keepsVm) await refuseLastCopies(step, storage);
   const own = nodes.find(({ metadata }) => metadata.name === step.node.name);
   if (wasInService && !ctx.keepsRunning) refuseLosses(emptyDirLosses(own, storage.cluster.pods, settings), settings);
-}
-
-/** Asks Proxmox and the machines why other nodes are broken. */
-async function causesNow({ session, settings }: Step, known: Lists): Promise<Diagnosed[]> {
-  const lists = { ...known, proxmox: await tryRead(() => session.proxmox.site()) };
-  const members = listedMembers(lists, settings.goneNodes);
-  return causesOf(await readFacts(session, { members, settings, leaseNamespace: settings.leaseNamespace }, lists));
 }
 
 /**

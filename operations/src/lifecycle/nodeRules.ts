@@ -1,5 +1,5 @@
 import type { HealthReport } from '../checks/runner.js';
-import { holds, type Node } from '../clients/kubernetesObjects.js';
+import { holds } from '../clients/kubernetesObjects.js';
 import type { Proxmox } from '../clients/proxmox/client.js';
 import { refuseUnbootable } from '../drain/bootServices.js';
 import type { HeldLease } from '../lease/rolloutLease.js';
@@ -20,6 +20,7 @@ import { refuseOtherMachine, refuseProtectedVm } from '../vm/plannedVm.js';
 import { checkCluster } from './checkCluster.js';
 import { refuseCopiesOnOneHost } from './oneHost.js';
 import { refuseImpossibleVm, refuseUnstartableVm } from './possibleVm.js';
+import type { ClusterView } from '../cluster/view.js';
 
 /** What is known about a node that is about to be drained. */
 export interface LeavingNode {
@@ -27,8 +28,8 @@ export interface LeavingNode {
   lease: HeldLease;
   /** False for a physical machine, and for a VM that is gone. */
   hasVm: boolean;
-  /** Each of these is read once, when the first rule needs it. */
-  nodes: () => Promise<Node[]>;
+  view: ClusterView;
+  /** The checks run once, when the first rule needs them. */
   health: () => Promise<HealthReport>;
 }
 
@@ -87,33 +88,28 @@ export const NODE_RULES: NodeRule[] = [
   // The last check before the deletion would refuse it only after the node has left etcd.
   {
     beforeNode: ({ ctx, lease }) => !ctx.keepsVm && lease.wasInService,
-    refuse: async (step, { nodes, hasVm }) => {
-      const own = (await nodes()).find(({ metadata }) => metadata.name === step.node.name);
-      refuseOtherMachine(step, own, hasVm);
-    },
+    refuse: async (step, { view, hasVm }) => refuseOtherMachine(step, await view.node(step.node.name), hasVm),
   },
   {
     beforeNode: ({ hasVm, lease }) => hasVm && lease.wasInService,
-    refuse: async (step, { nodes }) => refuseLostDevices(step, await nodes()),
+    refuse: async (step, { view }) => refuseLostDevices(step, await view.nodes()),
   },
   {
     beforeNode: () => true,
-    refuse: async (step, { lease, nodes, health }) => checkCluster(step, lease, await nodes(), health),
+    refuse: (step, { lease, view, health }) => checkCluster(step, lease, view, health),
   },
   { beforeNode: ({ ctx, lease }) => !ctx.keepsVm && lease.wasInService, refuse: refuseCopiesOnOneHost },
   // It finds nothing in a direct `pulumi up`, because only the driver passes on what a boot needs.
   { beforeNode: ({ lease }) => lease.wasInService, refuse: refuseUnbootable },
-  {
-    beforeNode: ({ lease }) => lease.wasInService,
-    refuse: async (step, { nodes }) => checkNextBoot(step, await nodes()),
-  },
+  { beforeNode: ({ lease }) => lease.wasInService, refuse: checkNextBoot },
 ];
 
 /** A node that is not Ready may not answer, and must not keep its host from being drained. */
-async function checkNextBoot(step: Step, nodes: Node[]): Promise<void> {
+async function checkNextBoot(step: Step, { view }: LeavingNode): Promise<void> {
   const { node, ctx } = step;
   if (ctx.keepsRunning || ctx.nextConfiguration === null) return;
-  if (!nodes.some((one) => one.metadata.name === node.name && holds(one, 'Ready'))) return;
+  const own = await view.node(node.name);
+  if (!own || !holds(own, 'Ready')) return;
   if (ctx.keepsVm) await refuseFailingBoot(step, 'all disks', ctx.nextConfiguration);
   else if (stepKeepsDisk(step)) await refuseFailingBoot(step, 'data disks');
 }

@@ -6,21 +6,21 @@ import { PreconditionFailed } from '../runtime/errors.js';
 import { refuseLosses } from '../runtime/findings/loss.js';
 import type { Step } from '../step/step.js';
 import { stepKeepsDisk } from '../storageSteps/stepFate.js';
-import { storageNow } from '../storageSteps/stepStorage.js';
+import { storageIn } from '../storageSteps/stepStorage.js';
 import { readNodeHosts } from '../vm/nodeHosts.js';
-import { ClusterView } from '../cluster/view.js';
+import type { ClusterView } from '../cluster/view.js';
 
 /**
  * Only for a direct `pulumi up`. A run has judged all its changes together, and two nodes that swap their hosts share one in
  * between. @throws PreconditionFailed if all copies of a volume would be on one host after this change.
  */
-export async function refuseCopiesOnOneHost(step: Step): Promise<void> {
+export async function refuseCopiesOnOneHost(step: Step, { view }: { view: ClusterView }): Promise<void> {
   const { session, node, settings, ctx, inputs } = step;
   const { successor = node } = ctx;
   if (!runnerOf(step).isDirect) return;
-  const volumes = (await storageNow(step)).systems.flatMap((system) => system.volumes?.() ?? []);
+  const volumes = (await storageIn(step, view)).systems.flatMap((system) => system.volumes?.() ?? []);
   if (!volumes.some(({ copies }) => copies.length > 1 && copies.some((copy) => copy.node === node.name))) return;
-  const snapshot = await takeClusterSnapshot(ClusterView.of(step), settings, ctx.clock.now());
+  const snapshot = await takeClusterSnapshot(view, settings, ctx.clock.now());
   if ('trouble' in snapshot.kubernetes)
     throw new PreconditionFailed({
       message: `The copies of volumes could not be read: ${snapshot.kubernetes.trouble}`,

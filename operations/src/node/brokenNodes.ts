@@ -1,13 +1,12 @@
 import { isBroken } from '../cluster/nodes.js';
-import type { Node } from '../clients/kubernetesObjects.js';
 import type { Step } from '../step/step.js';
 import { isAcceptedMissing, nodeSubject } from '../workloads/accepted.js';
 import { otherMembersOut } from '../lease/rolloutLease.js';
+import { ClusterView } from '../cluster/view.js';
 
 /** Names of the broken nodes, except that of the step. */
-export async function otherBrokenNodes({ session, node }: Step): Promise<string[]> {
-  const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
-  return nodes
+export async function otherBrokenNodes({ node }: Step, view: ClusterView): Promise<string[]> {
+  return (await view.nodes())
     .filter(isBroken)
     .map(({ metadata }) => metadata.name)
     .filter((name) => name !== node.name);
@@ -16,7 +15,9 @@ export async function otherBrokenNodes({ session, node }: Step): Promise<string[
 /** Those of them that `rollout.acceptMissing` names. Checks of etcd and of copies must not use this. */
 async function acceptedBrokenNodes(step: Step): Promise<string[]> {
   if (step.settings.acceptMissing === undefined) return [];
-  return (await otherBrokenNodes(step)).filter((name) => isAcceptedMissing(nodeSubject(name), step.settings));
+  return (await otherBrokenNodes(step, ClusterView.of(step))).filter((name) =>
+    isAcceptedMissing(nodeSubject(name), step.settings),
+  );
 }
 
 /** The other nodes that are expected to be offline, with their copies: members of its batch, and nodes without a VM. */

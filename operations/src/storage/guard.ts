@@ -1,5 +1,3 @@
-import type { Volume, VolumeClaim, Pod, Node } from '../clients/kubernetesObjects.js';
-import type { Kubernetes } from '../clients/kubernetes.js';
 import type { LastCopy, Setting, SettingStore, StorageBackend, StorageSource, StorageSystem } from './backend.js';
 import type { ClusterObjects } from '../workloads/objects.js';
 import { hostPaths } from './local/hostPaths.js';
@@ -30,11 +28,9 @@ export interface StorageSnapshot {
   lastCopies: (node: string, away?: readonly string[]) => LastCopy[];
 }
 
-/** Sends only reads. @param known objects that the caller has already read. @throws when the API does not answer. */
-export async function readStorage(source: StorageSource, known?: ClusterObjects): Promise<StorageSnapshot> {
-  const { kubernetes } = source;
-  const cluster = known ?? (await readObjects(kubernetes));
-  const idle = await readIdlePods(kubernetes, cluster);
+/** Sends only reads. @throws when the API does not answer. */
+export async function readStorage(source: StorageSource, cluster: ClusterObjects): Promise<StorageSnapshot> {
+  const idle = await readIdlePods(source.kubernetes, cluster);
   const read = await Promise.all(BACKENDS.map((backend) => Promise.resolve(backend(source, cluster, idle))));
   const systems = read.filter((system) => system !== undefined);
   return {
@@ -43,16 +39,6 @@ export async function readStorage(source: StorageSource, known?: ClusterObjects)
     lastCopies: (node, away = []) =>
       systems.flatMap((system) => (system.evacuation ? [] : system.lastCopies(node, away))),
   };
-}
-
-export async function readObjects(kubernetes: Kubernetes): Promise<ClusterObjects> {
-  const [nodes = [], pods = [], claims = [], volumes = []] = await Promise.all([
-    kubernetes.list<Node>('/api/v1/nodes'),
-    kubernetes.list<Pod>('/api/v1/pods'),
-    kubernetes.list<VolumeClaim>('/api/v1/persistentvolumeclaims'),
-    kubernetes.list<Volume>('/api/v1/persistentvolumes'),
-  ]);
-  return { nodes, pods, claims, volumes };
 }
 
 /** Reads and writes a setting. @throws Error for a lease that a newer release has written. */

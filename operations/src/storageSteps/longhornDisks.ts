@@ -5,7 +5,6 @@ import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import type { PollResult, WaitTimeout } from '../runtime/time/waiting.js';
 import type { DataLocation } from '../storage/backend.js';
 import { isOnDataDisk, mayBeOnDataDisk } from '../storage/dataDisk.js';
-import { readObjects } from '../storage/guard.js';
 import {
   longhornVolumeIdentity,
   isHealthyReplica,
@@ -24,6 +23,7 @@ import { keptPlacesOf } from './keptStorage.js';
 import { stepKeepsDisk } from './stepFate.js';
 import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { named } from '../runtime/words.js';
+import { ClusterView } from '../cluster/view.js';
 
 /** Seconds for Longhorn's manager to start on the new machine, look at its disks, and accept the changes. */
 const TIMEOUT = 300;
@@ -129,7 +129,7 @@ async function removeReplicas(step: Step, lost: Replica[], all: Replica[]): Prom
     }
   }
   if (refused.length === 0) return;
-  const cluster = await readObjects(kubernetes);
+  const cluster = await ClusterView.of(step).objects();
   const volumes = refused
     .map((volume) => `${longhornVolumeIdentity(volume, cluster).name} (Longhorn volume ${volume.name})`)
     .join(', ');

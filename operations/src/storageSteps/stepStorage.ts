@@ -2,10 +2,19 @@ import type { Step } from '../step/step.js';
 import { refuseBlockers } from '../runtime/findings/finding.js';
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
 import { viewFor } from './linstor/guard.js';
+import { ClusterView } from '../cluster/view.js';
 
 /** All storage, for a step. @param patience seconds for a system's own API to answer; by default, its setting. */
-export function storageNow(step: Step, patience?: number): Promise<StorageSnapshot> {
-  return readStorage({ kubernetes: step.session.kubernetes, linstor: () => viewFor(step, patience) });
+export async function storageIn(step: Step, view: ClusterView, patience?: number): Promise<StorageSnapshot> {
+  return readStorage(
+    { kubernetes: step.session.kubernetes, linstor: () => viewFor(step, patience) },
+    await view.objects(),
+  );
+}
+
+/** The same, read afresh. */
+export function storageNow(step: Step): Promise<StorageSnapshot> {
+  return storageIn(step, ClusterView.of(step));
 }
 
 /** The same for a node that leaves. @throws PreconditionFailed if the answers of a system cannot be trusted. */

@@ -3,6 +3,7 @@ import { causesOf } from '../../../operations/src/diagnosis/causes';
 import type { Member } from '../../../operations/src/diagnosis/facts';
 import { readFacts } from '../../../operations/src/diagnosis/readFacts';
 import { World } from '../support/world';
+import { viewWith } from '../support/view';
 
 const NAMES = ['c1', 'w1', 'w2'];
 
@@ -34,7 +35,11 @@ describe('a node with another address', () => {
     });
     const { kubernetes, talos, proxmox } = world;
     const expected = { members, leaseNamespace: 'kube-system', isInSubnet: (one: string) => one.startsWith('10.') };
-    const facts = await readFacts({ kubernetes, talos, proxmox, apiServers: talos.apiServers }, expected, known);
+    const facts = await readFacts(
+      viewWith({ kubernetes, talos, proxmox, apiServers: talos.apiServers }),
+      expected,
+      known,
+    );
     return causesOf(facts).filter(({ cause }) => cause.kind === 'other address');
   }
 
@@ -70,7 +75,7 @@ describe('a node with another address', () => {
       Object.assign(proxmox, { writer: { call } });
       const clients = { kubernetes, talos, proxmox, apiServers: talos.apiServers };
       return causesOf(
-        await readFacts(clients, { members, leaseNamespace: '' }, { kubernetes: { trouble: 'no route' } }),
+        await readFacts(viewWith(clients), { members, leaseNamespace: '' }, { kubernetes: { trouble: 'no route' } }),
       );
     }
 

@@ -9,6 +9,7 @@ import { causesOf } from '../../../operations/src/diagnosis/causes';
 import { listedMembers } from '../../../operations/src/diagnosis/facts';
 import { readFacts } from '../../../operations/src/diagnosis/readFacts';
 import { ClusterView } from '../../../operations/src/cluster/view';
+import { viewWith } from '../support/view';
 
 const edit = ({ kubernetes }: World, more: object): unknown =>
   kubernetes.put('/api/v1/nodes/w2', { ...kubernetes.at('/api/v1/nodes/w2'), ...more });
@@ -44,7 +45,9 @@ describe('the plan and the first step of a node', () => {
       const { session, settings, access } = await home.context();
       const snapshot = await takeClusterSnapshot(new ClusterView(session, access.controlPlanes), settings, 0);
       const lists = listsOf(snapshot);
-      const causes = causesOf(await readFacts(session, { members: listedMembers(lists), leaseNamespace: '' }, lists));
+      const causes = causesOf(
+        await readFacts(viewWith(session), { members: listedMembers(lists), leaseNamespace: '' }, lists),
+      );
       const request = { changes: [change(home.world, 'w1')], prepare: [], settings };
       const planned = findProblems({ ...snapshot, causes }, request, access.controlPlanes).findings.filter(
         ({ severity }) => severity === 'blocker',

@@ -3,10 +3,10 @@ import { join } from '../../../operations/src/lifecycle/steps';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { type LifecycleStep, type NodeTarget } from '../../../operations/src/runtime/contract/contract';
 import type { Finding } from '../../../operations/src/runtime/findings/finding';
-import { readStorage } from '../../../operations/src/storage/guard';
 import { readView } from '../../../operations/src/storage/linstor/placement';
 import { expectStepError } from '../support/expectStepError';
 import type { Run, World } from '../support/world';
+import { storageOf } from '../support/view';
 
 export const KEPT = { keepsDataDisk: true } as const;
 
@@ -51,7 +51,7 @@ export class NodeSteps {
     const { kubernetes, linstor, withoutLinstor } = this.world;
     const { node, settings } = this.world.inputs('w1');
     const view = withoutLinstor ? 'unconfigured' : await readView(linstor);
-    const { systems } = await readStorage({ kubernetes, linstor: () => Promise.resolve(view) });
+    const { systems } = await storageOf({ kubernetes, linstor: () => Promise.resolve(view) });
     const all: Partial<Finding & { temporary: true | undefined }>[] = systems.flatMap((system) => [
       ...(system.doubts?.(node, settings) ?? []),
       ...(system.faults?.({ node: 'w1', excused: [], kept: false, begun: false }) ?? []),

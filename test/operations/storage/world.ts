@@ -1,6 +1,6 @@
-import { readStorage } from '../../../operations/src/storage/guard';
 import type { LastCopy } from '../../../operations/src/storage/backend';
 import { World } from '../support/world';
+import { storageOf } from '../support/view';
 
 /** A cluster with node labels and the objects of storage systems. */
 export class StorageWorld extends World {
@@ -31,7 +31,7 @@ export class StorageWorld extends World {
   }
 
   async lastCopies(node: string, away: string[] = []): Promise<LastCopy[]> {
-    return (await readStorage({ kubernetes: this.kubernetes, linstor: async () => 'ignored' })).lastCopies(node, away);
+    return (await storageOf({ kubernetes: this.kubernetes, linstor: async () => 'ignored' })).lastCopies(node, away);
   }
 
   /** The names of the last copies. */

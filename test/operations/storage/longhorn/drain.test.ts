@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { longhornCheck } from '../../../../operations/src/checks/longhorn';
 import { KubernetesError } from '../../../../operations/src/clients/kubernetes';
 import { departureOf } from '../../../../operations/src/storage/departure';
-import { readStorage } from '../../../../operations/src/storage/guard';
 import { StorageWorld } from '../world';
 import { newRound } from '../../../../operations/src/cluster/check';
+import { storageOf } from '../../support/view';
 
 const API = '/apis/longhorn.io/v1beta2/namespaces/longhorn-system';
 const [ALL, LAST] = ['block-for-eviction', 'block-for-eviction-if-contains-last-replica'];
@@ -44,7 +44,7 @@ describe('the drain of a node with Longhorn', () => {
   const cordon = (name: string) =>
     world.kubernetes.put(`/api/v1/nodes/${name}`, { ...world.node(name), spec: { unschedulable: true } });
   const longhorn = async () => {
-    const { systems } = await readStorage({ kubernetes: world.kubernetes, linstor: async () => 'ignored' });
+    const { systems } = await storageOf({ kubernetes: world.kubernetes, linstor: async () => 'ignored' });
     return systems.find(({ name }) => name === 'Longhorn')!;
   };
   const refusals = async (how = IN_PLACE) =>

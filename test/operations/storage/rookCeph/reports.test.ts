@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
-import { readStorage } from '../../../../operations/src/storage/guard';
 import { HOST, LivedIn, ownedBy } from '../livedIn';
 import { KEEPS_DISK } from '../../support/preflight';
+import { storageOf } from '../../support/view';
 
 const [WARN, ERR] = ['HEALTH_WARN', 'HEALTH_ERR'];
 const WAITING = /wait|nothing to do/i;
@@ -34,7 +34,7 @@ describe('what Rook-Ceph reports', () => {
   const plan = () => home.plan(['w1'], KEEPS_DISK);
 
   async function rook() {
-    const { systems } = await readStorage({ kubernetes: home.world.kubernetes, linstor: async () => 'ignored' });
+    const { systems } = await storageOf({ kubernetes: home.world.kubernetes, linstor: async () => 'ignored' });
     return systems.find(({ name }) => name === 'Rook-Ceph')!;
   }
 

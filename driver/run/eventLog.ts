@@ -2,7 +2,8 @@ import { EVENT } from '@prox-ops/operations/migrations/events';
 import { migrate, NewerFormat } from '@prox-ops/operations/migrations/format';
 import { isMapping } from '@prox-ops/operations/runtime/values';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
-import { readdir, readFile } from 'node:fs/promises';
+import { existsSync, readFileSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { recordedEvent, runEvent, type LoggedEvent } from './events';
 import { CommandError, orFail } from './exit';
@@ -26,14 +27,12 @@ export async function runIds(project: string): Promise<string[]> {
 
 /** The events of a run. Default: the latest run. @throws CommandError if the run does not exist. */
 export async function runEvents(project: string, id?: string): Promise<LoggedEvent[]> {
-  const ids = await runIds(project);
-  const run = id ?? ids.at(-1);
+  const run = id ?? (await runIds(project)).at(-1);
   if (run === undefined) throw new CommandError(`No runs yet: ${runsDirectory(project)} has no event log.`);
-  if (!ids.includes(run)) {
-    const known = ids.slice(-5).join(', ');
-    throw new CommandError(`No run ${run}. Latest runs: ${known || 'none'}. To list all: npx prox-ops report --list`);
-  }
-  return parseEvents(await readFile(join(runsDirectory(project), `${run}${ENDING}`), 'utf8'), `run ${run}`);
+  const path = join(runsDirectory(project), `${run}${ENDING}`);
+  if (run === basename(run) && existsSync(path)) return parseEvents(readFileSync(path, 'utf8'), `run ${run}`);
+  const known = (await runIds(project)).slice(-5).join(', ');
+  throw new CommandError(`No run ${run}. Latest runs: ${known || 'none'}. To list all: npx prox-ops report --list`);
 }
 
 /**

@@ -11,9 +11,7 @@ import { checkStackText, type FileProblem } from './stackDocument';
 import { problemText, requireValid } from './stackFile';
 import { saveStackText, withoutOtherWriters, withStackFileLock } from './stackFileLock';
 import { readStackText } from './stackText';
-import { withValue } from './yamlEdit';
-
-type Edit = [at: string[], value: unknown];
+import { withValues, type YamlEdit } from './yamlEdit';
 
 /**
  * Gives `change` the values of a stack file in their clean form, so `8G` is 8192, and writes only those that it has changed.
@@ -31,9 +29,10 @@ async function editText(path: string, saved: string, change: (file: StackFile) =
   const result = await withoutOtherWriters(() => change(draft as unknown as StackFile));
   // An arrow function that only assigns returns that value, so only a whole file counts as a result.
   const after = isMapping(result) && 'cluster' in result && 'nodes' in result ? result : draft;
-  const text = editsBetween(plain(before), plain(after), written, []).reduce(
-    (edited, [[section = '', ...keys], value]) => withValue(edited, ['config', `prox-ops:${section}`, ...keys], value),
+  const edits = editsBetween(plain(before), plain(after), written, []);
+  const text = withValues(
     saved,
+    edits.map(([[section = '', ...keys], value]) => [['config', `prox-ops:${section}`, ...keys], value]),
   );
   if (text === saved) return false;
   refuse(checkStackText(text, dirname(path)).problems, path);
@@ -65,7 +64,7 @@ function plain(values: Mapping): Mapping {
 }
 
 /** @param written what the file has at this place. A mapping that is only a default is written whole. */
-function editsBetween(before: unknown, after: unknown, written: unknown, at: string[]): Edit[] {
+function editsBetween(before: unknown, after: unknown, written: unknown, at: string[]): YamlEdit[] {
   if (isDeepStrictEqual(before, after)) return [];
   if (!isMapping(before) || !isMapping(after) || !isMapping(written)) return [[at, after]];
   // Additions come first: a mapping that is empty for a moment would lose its layout.

@@ -35,33 +35,60 @@ import {
  * is used only if it means exactly what was wanted.
  */
 
+export type YamlEdit = [path: string[], value: unknown];
+
+export function withValue(text: string, path: string[], value: unknown): string {
+  return withValues(text, [[path, value]]);
+}
+
 /**
- * Sets one value in YAML, or removes it if it is undefined. All other text is kept, which printing a parsed document would
- * not do. No other value changes, also if an alias shares the edited one.
+ * Sets values in YAML, or removes those that are undefined. All other text is kept, which printing a parsed document would
+ * not do. No other value changes, also if an alias shares an edited one.
  * @throws CommandError if that is not possible.
  */
-export function withValue(text: string, path: string[], value: unknown): string {
+export function withValues(text: string, edits: YamlEdit[]): string {
   const { document } = readYaml(text);
   const before = contentOf(document);
-  // The path as this file spells its keys.
-  const at: string[] = [];
-  for (const key of path) at.push(wordAmong(key, Object.keys(mapping(valueAt(before, at)))) ?? key);
-  if (isDeepStrictEqual(valueAt(before, at), value)) return text;
-  const wanted = withValueAt(before, at, value);
-  for (const edited of edits(text, document, at, wanted)) if (means(edited, wanted)) return edited;
-  throw new CommandError(
-    `prox-ops cannot change ${path.join('.')} without changing other values of the file. Edit the file yourself.`,
+  let wanted = before;
+  const paths = edits.flatMap(([path, value]) => {
+    // The path as this file spells its keys.
+    const at: string[] = [];
+    for (const key of path) at.push(wordAmong(key, Object.keys(mapping(valueAt(wanted, at)))) ?? key);
+    if (isDeepStrictEqual(valueAt(wanted, at), value)) return [];
+    wanted = withValueAt(wanted, at, value);
+    return [at];
+  });
+  const [first] = paths;
+  if (!first) return text;
+  const edited = fromTheEnd(text, document, paths).reduce(
+    (result, at) => written(result, document.contents, at, wanted, before),
+    text,
   );
+  if (means(edited, wanted)) return edited;
+  // Two edits touch the same characters, or an alias shares an edited value.
+  const half = Math.floor(edits.length / 2);
+  if (half > 0) return withValues(withValues(text, edits.slice(0, half)), edits.slice(half));
+  for (const other of unsharedEdits(text, document, first, wanted)) if (means(other, wanted)) return other;
+  throw new CommandError(
+    `prox-ops cannot change ${first.join('.')} without changing other values of the file. Edit the file yourself.`,
+  );
+}
+
+/** A mapping ends where its last value does. What is added to the mapping stands behind that value, so it is written first. */
+function fromTheEnd(text: string, document: Document, paths: string[][]): string[][] {
+  const places = paths.toReversed().map((at) => {
+    const along = [document.contents, ...nodesAlong(document, at)].filter(isNode);
+    return { at, end: endOf(text, along.at(-1)), depth: along.length };
+  });
+  return places.sort((a, b) => b.end - a.end || a.depth - b.depth).map(({ at }) => at);
 }
 
 function means(text: string, wanted: unknown): boolean {
   return orUndefined(() => isDeepStrictEqual(yamlValue(text), wanted)) ?? false;
 }
 
-/** Ways to make the change, the smallest first. */
-function* edits(text: string, document: Document, at: string[], wanted: unknown): Generator<string> {
-  yield written(text, document.contents, at, wanted, contentOf(document));
-  // That has changed other values, too, so an alias shares the edited one. Separate them first.
+/** Ways to make a change after the value is separated from its aliases, the smallest first. */
+function* unsharedEdits(text: string, document: Document, at: string[], wanted: unknown): Generator<string> {
   for (const unshared of [anchorMovedIn(text, document, at), aliasesWrittenOut(text, document, at)])
     yield written(unshared, readYaml(unshared).document.contents, at, wanted);
   // A key that `<<` adds can only be removed by writing its mapping out.

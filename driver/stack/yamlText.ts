@@ -18,7 +18,8 @@ export function startOf(node: unknown): number {
 export function endOf(text: string, node: unknown): number {
   if (isPair(node)) return endOf(text, node.value ?? node.key);
   if (isCollection(node) && node.flow !== true) return endOf(text, node.items.at(-1));
-  return text.slice(0, isNode(node) ? node.range?.[1] : 0).replace(/\r?\n$/, '').length;
+  const end = isNode(node) ? (node.range?.[1] ?? text.length) : 0;
+  return end - (['\r\n', '\n'].find((ending) => text.endsWith(ending, end))?.length ?? 0);
 }
 
 export function lineStart(text: string, offset: number): number {

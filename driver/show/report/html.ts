@@ -7,7 +7,7 @@ import { STYLE } from './htmlStyle';
 import type { NodeReport, RunReport } from '../../run/runReport';
 import { outagesOf } from './outages';
 import { actorText, commandLine, phaseCell, phaseGroups } from './table';
-import { type Bar, runTimeline, spansOf, type Timeline, nodeTimelines } from './timeline';
+import { type Bar, runTimeline, nodeSpans, type Timeline, nodeTimelines } from './timeline';
 
 /** A run as a single HTML file without scripts, fonts or links. */
 export function htmlReport(report: RunReport, events: readonly LoggedEvent[]): string {
@@ -124,8 +124,9 @@ function barHtml({ left, width, phase, state, ms }: Bar): string {
 function times(report: RunReport, events: readonly LoggedEvent[]): string {
   const used = phaseGroups(report.nodes);
   const head = ['Total', ...used.map(({ title }) => title), 'Pulumi'].map((title) => `<th class="time">${title}</th>`);
+  const spansOf = nodeSpans(report, events);
   const rows = report.nodes.map((node) => {
-    const inPulumi = sumBy(spansOf(node, report, events), (one) => (one.phase === 'Pulumi' ? one.ms : 0));
+    const inPulumi = sumBy(spansOf(node), (one) => (one.phase === 'Pulumi' ? one.ms : 0));
     const cells = [timeText(node.ms), ...used.map(({ phases }) => phaseCell(node, phases)), timeText(inPulumi)];
     return `<th>${escaped(node.name)}</th>${cells.map((time) => `<td class="time">${time}</td>`).join('')}`;
   });

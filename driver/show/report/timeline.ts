@@ -1,3 +1,4 @@
+import { lookupBy } from '@prox-ops/operations/runtime/lookup';
 import type { LoggedEvent } from '../../run/events';
 import { shownPhase, type Phase } from '../../run/phases';
 import type { NodeReport, RunReport, Span } from '../../run/runReport';
@@ -29,15 +30,18 @@ const MOST_TICKS = 10;
 /** Milliseconds. */
 const SHORTEST_GAP = 100;
 
+const eventsByNode = lookupBy<LoggedEvent>((event) => ('node' in event ? [`${event.type} ${event.node}`] : []));
+
 /** The phases of each node on the time axis of the run, in the order in which the nodes started. */
 export function runTimeline(report: RunReport, events: readonly LoggedEvent[]): Timeline {
   const start = Date.parse(report.startedAt);
   const length = Math.max(1, report.ms);
   const begun = report.nodes.filter(({ startedAt }) => startedAt !== undefined);
   begun.sort((left, right) => (left.startedAt ?? '').localeCompare(right.startedAt ?? ''));
-  const nodes = begun.map((node) => ({ name: node.name, spans: spansOf(node, report, events) }));
+  const spansOf = nodeSpans(report, events);
+  const nodes = begun.map((node) => ({ name: node.name, spans: spansOf(node) }));
   const planned = Date.parse(events.find(({ type }) => type === 'run.started')?.at ?? report.startedAt);
-  const busy = nodes.flatMap(({ spans }) => spans);
+  const busy = nodes.flatMap(({ spans }) => spans.map(intervalOf));
   const rest = [...gaps([start, planned], busy, 'plan'), ...gaps([planned, start + length], busy, 'Pulumi')];
   const lanes = [{ name: 'cluster', spans: rest }, ...nodes].map((lane) => ({ ...lane, start }));
   return timeline(lanes, length);
@@ -45,13 +49,10 @@ export function runTimeline(report: RunReport, events: readonly LoggedEvent[]): 
 
 /** The phases of each node from its own start, on one axis, to compare the nodes. */
 export function nodeTimelines(report: RunReport, events: readonly LoggedEvent[]): Timeline {
+  const spansOf = nodeSpans(report, events);
   const begun = report.nodes
     .filter(({ spans }) => spans.length > 0)
-    .map((node) => ({
-      name: node.name,
-      start: Date.parse(node.startedAt ?? ''),
-      spans: spansOf(node, report, events),
-    }));
+    .map((node) => ({ name: node.name, start: Date.parse(node.startedAt ?? ''), spans: spansOf(node) }));
   const length = Math.max(1, ...begun.flatMap(({ start, spans }) => spans.map((span) => intervalOf(span)[1] - start)));
   return timeline(begun, length);
 }
@@ -61,30 +62,33 @@ function timeline(lanes: { name: string; start: number; spans: Timed[] }[], leng
   return { rows, ticks: ticks(length) };
 }
 
-/** The phases of a node and the time between them, in order. */
-export function spansOf(node: NodeReport, { nodes, endedAt }: RunReport, events: readonly LoggedEvent[]): Timed[] {
-  const timesOf = (type: LoggedEvent['type']): number[] =>
-    events.flatMap((one) => (one.type === type && 'node' in one && one.node === node.name ? Date.parse(one.at) : []));
-  const ends = timesOf('node.finished');
-  const turns = timesOf('node.started').map((from, index): Interval => [from, ends[index] ?? Date.parse(endedAt)]);
-  const own = node.spans.map((span) => ({ ...span, phase: shownPhase(span.phase, node.role) }));
-  const ofAll = nodes.flatMap(({ spans }) => spans);
-  const known = [...own, ...turns.flatMap((turn) => gaps(turn, ofAll, 'Pulumi'))];
-  return inOrder([...known, ...turns.flatMap((turn) => gaps(turn, known, 'other nodes'))]);
+/** Gives the phases of a node and the time between them, in order. */
+export function nodeSpans(
+  { nodes, endedAt }: RunReport,
+  events: readonly LoggedEvent[],
+): (node: NodeReport) => Timed[] {
+  const ofAll = nodes.flatMap(({ spans }) => spans.map(intervalOf));
+  return ({ name, role, spans }) => {
+    const timesOf = (type: string): number[] =>
+      eventsByNode(events, [`${type} ${name}`]).map(({ at }) => Date.parse(at));
+    const ends = timesOf('node.finished');
+    const turns = timesOf('node.started').map((from, index): Interval => [from, ends[index] ?? Date.parse(endedAt)]);
+    const own = spans.map((span) => ({ ...span, phase: shownPhase(span.phase, role) }));
+    const known = [...own, ...turns.flatMap((turn) => gaps(turn, ofAll, 'Pulumi'))];
+    const all = [...known, ...turns.flatMap((turn) => gaps(turn, known.map(intervalOf), 'other nodes'))];
+    return all.sort((left, right) => left.startedAt.localeCompare(right.startedAt));
+  };
 }
 
-/** The parts of an interval that no span covers. */
-function gaps([start, end]: Interval, spans: Timed[], phase: Timed['phase']): Timed[] {
+/** The parts of an interval that none of the busy ones covers. */
+function gaps([start, end]: Interval, busy: Interval[], phase: Timed['phase']): Timed[] {
+  const within = busy.filter((one) => one[0] <= end && one[1] >= start).sort(([left], [right]) => left - right);
   let from = start;
-  return [...inOrder(spans).map(intervalOf), [end, end] as const].flatMap(([begins, ends]) => {
-    const gap = { phase, startedAt: new Date(from).toISOString(), ms: Math.min(begins, end) - from };
+  return [...within, [end, end] as const].flatMap(([begins, ends]) => {
+    const gap = { phase, startedAt: new Date(from).toISOString(), ms: begins - from };
     from = Math.max(from, ends);
     return gap.ms < SHORTEST_GAP ? [] : { ...gap, state: 'finished' };
   });
-}
-
-function inOrder(spans: Timed[]): Timed[] {
-  return spans.toSorted((left, right) => left.startedAt.localeCompare(right.startedAt));
 }
 
 function intervalOf({ startedAt, ms }: Timed): Interval {

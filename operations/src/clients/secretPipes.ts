@@ -20,15 +20,22 @@ export async function withSecretPipes<T>(texts: string[], use: (paths: string[])
   const directory = await mkdtemp(join(tmpdir(), 'prox-ops-pipes-'));
   const pipes = texts.map((text, index) => new Pipe(join(directory, `${index}.yaml`), text));
   let timer: NodeJS.Timeout | undefined;
+  let [next, turn] = [0, 0];
+  // A program reads its files in order, from the first or second. Any other pipe gets its turn, so no look tries them all.
+  const look = (): void => {
+    const answered = [next, 0, 1, turn++ % pipes.length].find((index) => pipes[index]?.answer());
+    if (answered !== undefined) next = answered + 1;
+    timer = setTimeout(look, answered === undefined ? LOOK_EVERY : 1);
+  };
   try {
     const env = { PATH: `${process.env.PATH ?? ''}:/usr/bin:/bin` };
     await promisify(execFile)('mkfifo', ['-m', '600', ...pipes.flatMap(({ path, spares }) => [path, ...spares])], {
       env,
     });
-    timer = setInterval(() => pipes.forEach((pipe) => pipe.answer()), LOOK_EVERY);
+    look();
     return await use(pipes.map(({ path }) => path));
   } finally {
-    clearInterval(timer);
+    clearTimeout(timer);
     // `rmSync` would stat each pipe. After that, Node's `require` follows no symbolic link, and loads this package a second time.
     for (const name of orUndefined(() => readdirSync(directory)) ?? []) unlinkSync(join(directory, name));
     rmSync(directory, { recursive: true, force: true });
@@ -50,15 +57,16 @@ class Pipe {
     this.spares = Array.from({ length: READS - 1 }, (_, index) => `${path}.${index}`);
   }
 
-  /** Writes the text if a reader waits. */
-  answer(): void {
+  /** Writes the text if a reader waits. @returns whether one did. */
+  answer(): boolean {
     const fd = orUndefined(() => openSync(this.path, constants.O_WRONLY | constants.O_NONBLOCK));
-    if (fd === undefined) return;
+    if (fd === undefined) return false;
     const spare = this.spares.pop();
     if (spare === undefined) unlinkSync(this.path);
     else renameSync(spare, this.path);
     const socket = new Socket({ fd, readable: false });
     // The reader reports its own failure.
     socket.on('error', () => undefined).write(this.text, () => socket.destroy());
+    return true;
   }
 }

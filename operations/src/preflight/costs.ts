@@ -1,11 +1,10 @@
 import type { Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import { whyNot } from '../scheduler/fit.js';
-import { covers, Scene } from '../scheduler/scene.js';
+import { budgetsOf, Scene } from '../scheduler/scene.js';
 import type { LastCopy } from '../storage/backend.js';
 import { lastReplicasOn } from '../workloads/lastReplicas.js';
-import { workloadOf } from '../workloads/objects.js';
-import { byWorkload, isReplica } from '../workloads/replicas.js';
+import { byWorkload, isReplica, podsOfWorkloads } from '../workloads/replicas.js';
 import { lastCopiesOn } from './rules/storage/nodeStorage.js';
 import { predictDrain, movingPods, type Drain, whyPending } from './rules/pods/pods.js';
 import { isStorageDaemon } from '../storage/parts.js';
@@ -58,18 +57,17 @@ export function costsOf(
 
 function outagesOf(drain: Drain, state: KubernetesState): PredictedOutage[] {
   const { node, recreated, emptied } = drain;
-  const available = new Set(emptied.pods.filter(isServing).map(workloadOf));
   const paced = lastReplicasOn(node, state).flatMap(({ workload, required }) => (required ? [workload] : []));
   const moving = movingPods(drain);
   const serving = recreated.filter((pod) => isServing(pod) && isReplica(pod) && !isStorageDaemon(pod));
   return [...byWorkload(serving)].flatMap(([workload, pods]): PredictedOutage[] => {
-    if (available.has(workload)) return [];
+    if (emptied.podsBy(podsOfWorkloads, [workload]).some(isServing)) return [];
     if (!pods.some((pod) => moving.includes(pod))) {
       const why = { reasons: whyOnlyHere(pods, drain), cause: whyPending(pods, drain) };
       return [{ workload, node, until: 'the node is back', ...why }];
     }
     // The drain, or a budget, keeps one of several pods until another one is Ready.
-    const hasBudget = pods.length > 1 && pods.some((pod) => state.budgets.some((budget) => covers(budget, pod)));
+    const hasBudget = pods.length > 1 && pods.some((pod) => budgetsOf(pod, state.budgets).length > 0);
     if (hasBudget || paced.includes(workload)) return [];
     return [{ workload, node, until: 'it has started on another node', reasons: [] }];
   });

@@ -1,8 +1,10 @@
 import type { Pod, Node } from '../clients/kubernetesObjects.js';
 import type { V1PodAffinityTerm } from '@kubernetes/client-node';
 import { cordoned, type Filter, portTaken, selectedAway, tainted, tooSmall } from './nodeFilters.js';
-import { amounts, requestsOf } from './requests.js';
+import { lookupBy } from '../runtime/lookup.js';
+import { allocatableOf, requestsOf, requestsOfAll } from './requests.js';
 import { namespaceOf, type Scene } from './scene.js';
+import { keysOfLabels, keysOfSelector } from './selectors.js';
 import { spreadTooFar } from './spread.js';
 import { volumesElsewhere } from './volumeFilters.js';
 
@@ -22,6 +24,10 @@ const FILTERS: Filter[] = [
   keptApart,
 ];
 
+const podsByAntiAffinity = lookupBy<Pod>((pod) =>
+  antiAffinityOf(pod).flatMap((term) => keysOfSelector(term.labelSelector)),
+);
+
 /** Why the pod cannot run on the node; undefined if it can. The scene must not include the pod itself. */
 export function whyNot(pod: Pod, node: Node, scene: Scene): string | undefined {
   for (const filter of FILTERS) {
@@ -31,9 +37,12 @@ export function whyNot(pod: Pod, node: Node, scene: Scene): string | undefined {
   return undefined;
 }
 
-/** Names of the nodes that can run the pod. */
+/** Names of nodes that can run the pod: its present one if that can, and the first of the others. */
 export function fitOf(pod: Pod, scene: Scene): string[] {
-  return scene.nodes.filter((node) => whyNot(pod, node, scene) === undefined).map(({ metadata }) => metadata.name);
+  const own = scene.node(pod.spec?.nodeName);
+  const fits = (node: Node): boolean => whyNot(pod, node, scene) === undefined;
+  const other = scene.nodes.find((node) => node !== own && fits(node));
+  return [own && fits(own) ? own : undefined, other].flatMap((node) => node?.metadata.name ?? []);
 }
 
 /** InterPodAffinity: required terms of the pod, and the anti-affinity of running pods. */
@@ -47,8 +56,10 @@ export function keptApart(pod: Pod, node: Node, scene: Scene): string | undefine
       if (domain === undefined || domainOf(running, term.topologyKey, scene) !== domain) return false;
       return scene.matches(term, namespaceOf(owner), target);
     });
-  if (scene.pods.some((other) => repels(pod, other, other))) return 'pod anti-affinity';
-  return scene.pods.some((other) => repels(other, pod, other)) ? "another pod's anti-affinity" : undefined;
+  const avoided = antiAffinityOf(pod).flatMap((term) => scene.selectedBy(term.labelSelector));
+  if (avoided.some((other) => repels(pod, other, other))) return 'pod anti-affinity';
+  const avoiding = scene.podsBy(podsByAntiAffinity, keysOfLabels(pod));
+  return avoiding.some((other) => repels(other, pod, other)) ? "another pod's anti-affinity" : undefined;
 }
 
 function antiAffinityOf({ spec }: Pod): V1PodAffinityTerm[] {
@@ -68,7 +79,9 @@ function missesAffinity(pod: Pod, node: Node, scene: Scene): string | undefined 
   const { labels = {} } = node.metadata;
   const lacking = terms.find(({ topologyKey }) => !(topologyKey in labels));
   if (lacking) return `pod affinity: no label ${lacking.topologyKey}`;
-  const matching = scene.pods.filter((other) => terms.every((term) => scene.matches(term, namespace, other)));
+  const matching = scene
+    .selectedBy(terms[0]?.labelSelector)
+    .filter((other) => terms.every((term) => scene.matches(term, namespace, other)));
   const near = terms.every(({ topologyKey }) =>
     matching.some((other) => domainOf(other, topologyKey, scene) === labels[topologyKey]),
   );
@@ -83,13 +96,15 @@ function missesAffinity(pod: Pod, node: Node, scene: Scene): string | undefined 
  */
 export function withoutRoom(pods: Pod[], emptied: Scene, closed: readonly string[]): Pod[] {
   const left: Pod[] = [];
-  let scene = emptied;
+  const scene = emptied.without([]);
+  const open = scene.nodes.filter(({ metadata }) => !closed.includes(metadata.name));
+  const rooms = open.map((node) => ({ node, cpu: freeCpu(scene, node) }));
   for (const pod of [...pods].sort((a, b) => weight(b) - weight(a))) {
-    const [target] = fitOf(pod, scene)
-      .filter((name) => !closed.includes(name))
-      .sort((a, b) => freeCpu(scene, b) - freeCpu(scene, a));
-    if (target === undefined) left.push(pod);
-    else scene = scene.with([...scene.pods, { ...pod, spec: { ...pod.spec, nodeName: target } }]);
+    const room = rooms.toSorted((a, b) => b.cpu - a.cpu).find(({ node }) => whyNot(pod, node, scene) === undefined);
+    if (room) {
+      scene.place(pod, room.node.metadata.name);
+      room.cpu -= requestsOf(pod)['cpu'] ?? 0;
+    } else left.push(pod);
   }
   return left;
 }
@@ -99,7 +114,6 @@ function weight(pod: Pod): number {
   return cpu + memory / 2 ** 20;
 }
 
-function freeCpu(scene: Scene, name: string): number {
-  const { cpu = 0 } = amounts(scene.node(name)?.status?.allocatable);
-  return cpu - (scene.requestedOn(name)['cpu'] ?? 0);
+function freeCpu(scene: Scene, node: Node): number {
+  return (allocatableOf(node)['cpu'] ?? 0) - (requestsOfAll(scene.podsOn(node.metadata.name))['cpu'] ?? 0);
 }

@@ -1,6 +1,6 @@
 import type { Pod, Node } from '../clients/kubernetesObjects.js';
 import type { V1Taint, V1Toleration } from '@kubernetes/client-node';
-import { amounts, requestsOf } from './requests.js';
+import { allocatableOf, requestsOf, requestsOfAll } from './requests.js';
 import { CORDON, type Scene } from './scene.js';
 import { matchesTerms, selects } from './selectors.js';
 
@@ -57,9 +57,9 @@ export function isSelected({ spec }: Pod, node: Node): boolean {
 /** NodeResourcesFit */
 export function tooSmall(pod: Pod, node: Node, scene: Scene): string | undefined {
   const { name } = node.metadata;
-  const allocatable = amounts(node.status?.allocatable);
+  const allocatable = allocatableOf(node);
   if (scene.podsOn(name).length + 1 > (allocatable['pods'] ?? 0)) return 'too many pods';
-  const used = scene.requestedOn(name);
+  const used = requestsOfAll(scene.podsOn(name));
   const short = Object.entries(requestsOf(pod))
     .filter(([resource, amount]) => amount > 0 && amount > (allocatable[resource] ?? 0) - (used[resource] ?? 0))
     .map(([resource]) => resource);

@@ -1,4 +1,4 @@
-import type { Pod } from '../clients/kubernetesObjects.js';
+import type { Node, Pod } from '../clients/kubernetesObjects.js';
 
 /** Amounts by resource: CPU in thousandths of a core, everything else in whole units. */
 export type Amounts = Record<string, number>;
@@ -6,15 +6,28 @@ export type Amounts = Record<string, number>;
 /** Resources that can be requested for the whole pod instead of for each container. */
 const POD_LEVEL = /^(cpu|memory|hugepages-.*)$/;
 
-const cache = new WeakMap<Pod, Amounts>();
+const cache = new WeakMap<object, Amounts>();
 
 /**
  * The requests of a pod: the sum of its containers, or more if an init container needs more during the start. Sidecars
  * (init containers that keep running) count in both cases. Source: k8s.io/component-helpers/resource PodRequests.
  */
 export function requestsOf(pod: Pod): Amounts {
-  const found = cache.get(pod) ?? compute(pod);
-  cache.set(pod, found);
+  return cached(pod, compute);
+}
+
+/** The list must not change afterwards. */
+export function requestsOfAll(pods: Pod[]): Amounts {
+  return cached(pods, (all) => all.map(requestsOf).reduce(addAmounts, {}));
+}
+
+export function allocatableOf(node: Node): Amounts {
+  return cached(node, ({ status }) => amounts(status?.allocatable));
+}
+
+function cached<Of extends object>(of: Of, read: (of: Of) => Amounts): Amounts {
+  const found = cache.get(of) ?? read(of);
+  cache.set(of, found);
   return found;
 }
 
@@ -44,7 +57,7 @@ export function amounts(texts: Record<string, string> = {}): Amounts {
 }
 
 export function addAmounts(sum: Amounts, more: Amounts): Amounts {
-  for (const [resource, amount] of Object.entries(more)) sum[resource] = (sum[resource] ?? 0) + amount;
+  for (const resource in more) sum[resource] = (sum[resource] ?? 0) + (more[resource] ?? 0);
   return sum;
 }
 

@@ -1,4 +1,5 @@
-import type { V1PodAffinityTerm, V1Taint } from '@kubernetes/client-node';
+import type { V1LabelSelector, V1PodAffinityTerm, V1Taint } from '@kubernetes/client-node';
+import { groupBy } from 'es-toolkit/array/groupBy';
 import type {
   Volume,
   StorageClass,
@@ -10,8 +11,8 @@ import type {
   Budget,
 } from '../clients/kubernetesObjects.js';
 import { hasEnded } from '../clients/podLife.js';
-import { addAmounts, requestsOf, type Amounts } from './requests.js';
-import { selects } from './selectors.js';
+import { type Lookup, lookupBy } from '../runtime/lookup.js';
+import { keysOfLabels, keysOfSelector, selects } from './selectors.js';
 
 /** The taint of a cordoned node. */
 export const CORDON: V1Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
@@ -28,51 +29,73 @@ export interface SceneObjects {
   csiNodes: CsiNode[];
 }
 
-/** The state of a cluster for the scheduler's filters. Immutable: `with` returns a copy with other pods. */
+const byName = lookupBy<KubeObject>(({ metadata }) => [metadata.name]);
+const podsByLabel = lookupBy<Pod>(keysOfLabels);
+const budgetsBySelector = lookupBy<Budget>(({ spec }) => keysOfSelector(spec?.selector));
+
+/** The state of a cluster for the scheduler's filters. `without` returns a copy, which shares the indexes. */
 export class Scene {
   readonly nodes: Node[];
-  readonly pods: Pod[];
-  private readonly byNode = new Map<string, Pod[]>();
-  private readonly requested = new Map<string, Amounts>();
-  private readonly nodeByName: Map<string, Node>;
-  private readonly namespaceLabels: Map<string, Record<string, string>>;
-  private readonly claims: Map<string, VolumeClaim>;
-  private readonly volumes: Map<string, Volume>;
+  private readonly byNode: Map<string, Pod[]>;
+  /** The pods of the first scene, and how those of this copy differ from them. */
+  private readonly first: Pod[];
+  private gone: ReadonlySet<Pod>;
+  private placed: Pod[];
 
-  constructor(private readonly objects: SceneObjects) {
+  constructor(
+    private readonly objects: SceneObjects,
+    original?: Scene,
+  ) {
     this.nodes = objects.nodes;
-    this.pods = objects.pods.filter(usesResources);
-    for (const pod of this.pods) this.place(pod);
-    this.nodeByName = byName(objects.nodes);
-    this.namespaceLabels = new Map(objects.namespaces.map(({ metadata }) => [metadata.name, metadata.labels ?? {}]));
-    this.claims = new Map(objects.claims.map((claim) => [`${claim.metadata.namespace}/${claim.metadata.name}`, claim]));
-    this.volumes = byName(objects.volumes);
+    this.first = original?.first ?? objects.pods.filter(usesResources);
+    this.byNode = new Map(original?.byNode ?? Object.entries(groupBy(this.first, nodeOf)));
+    this.gone = original?.gone ?? new Set();
+    this.placed = original?.placed ?? [];
   }
 
-  /** The same cluster with other pods and with these nodes cordoned. */
-  with(pods: Pod[], cordoned: string[] = []): Scene {
+  /** The same cluster without these pods, and with these nodes cordoned. */
+  without(pods: Pod[], cordoned: string[] = []): Scene {
     const nodes = this.nodes.map((node) => (cordoned.includes(node.metadata.name) ? closed(node) : node));
-    return new Scene({ ...this.objects, nodes, pods });
+    const copy = new Scene({ ...this.objects, nodes }, this);
+    copy.gone = new Set([...this.gone, ...pods]);
+    for (const node of new Set(pods.map(nodeOf))) copy.byNode.set(node, copy.present(this.podsOn(node)));
+    return copy;
+  }
+
+  /** Changes this scene: the pod runs on that node. */
+  place(pod: Pod, nodeName: string): void {
+    const running = { ...pod, spec: { ...pod.spec, nodeName } };
+    this.placed = [...this.placed, running];
+    this.byNode.set(nodeName, [...this.podsOn(nodeName), running]);
+  }
+
+  get pods(): Pod[] {
+    return this.present([...this.first, ...this.placed]);
+  }
+
+  podsBy(lookup: Lookup<Pod>, keys: string[]): Pod[] {
+    return this.present([...lookup(this.first, keys), ...lookup(this.placed, keys)]);
+  }
+
+  /** In all namespaces. */
+  selectedBy(selector: V1LabelSelector | undefined): Pod[] {
+    return this.podsBy(podsByLabel, keysOfSelector(selector)).filter((pod) => selects(selector, pod.metadata.labels));
   }
 
   node(name: string | undefined): Node | undefined {
-    return name === undefined ? undefined : this.nodeByName.get(name);
+    return withName(this.nodes, name)[0];
   }
 
   podsOn(node: string): Pod[] {
     return this.byNode.get(node) ?? [];
   }
 
-  requestedOn(node: string): Amounts {
-    return this.requested.get(node) ?? {};
-  }
-
   claim(namespace: string, name: string): VolumeClaim | undefined {
-    return this.claims.get(`${namespace}/${name}`);
+    return withName(this.objects.claims, name).find(({ metadata }) => metadata.namespace === namespace);
   }
 
   volumeOf(claim: VolumeClaim | undefined): Volume | undefined {
-    return this.volumes.get(claim?.spec?.volumeName ?? '');
+    return withName(this.objects.volumes, claim?.spec?.volumeName)[0];
   }
 
   storageClass(name: string | undefined): StorageClass | undefined {
@@ -88,17 +111,17 @@ export class Scene {
     const { namespaces = [], namespaceSelector, labelSelector } = term;
     const namespace = namespaceOf(other);
     const own = namespaces.length === 0 && namespaceSelector === undefined && namespace === home;
-    const isSelected = selects(namespaceSelector, this.namespaceLabels.get(namespace));
+    const isSelected = selects(namespaceSelector, withName(this.objects.namespaces, namespace)[0]?.metadata.labels);
     return (own || namespaces.includes(namespace) || isSelected) && selects(labelSelector, other.metadata.labels);
   }
 
-  private place(pod: Pod): void {
-    const node = pod.spec?.nodeName ?? '';
-    const here = this.byNode.get(node);
-    if (here) here.push(pod);
-    else this.byNode.set(node, [pod]);
-    this.requested.set(node, addAmounts(this.requestedOn(node), requestsOf(pod)));
+  private present(pods: Pod[]): Pod[] {
+    return pods.filter((pod) => !this.gone.has(pod));
   }
+}
+
+function nodeOf({ spec }: Pod): string {
+  return spec?.nodeName ?? '';
 }
 
 export function namespaceOf({ metadata }: KubeObject): string {
@@ -115,8 +138,16 @@ function closed(node: Node): Node {
   return { ...node, spec: { ...node.spec, unschedulable: true, taints: [...taints, CORDON] } };
 }
 
-function byName<T extends KubeObject>(objects: T[]): Map<string, T> {
-  return new Map(objects.map((object) => [object.metadata.name, object]));
+export function withName<T extends KubeObject>(objects: readonly T[], name = ''): T[] {
+  return byName(objects, [name]);
+}
+
+export function budgetsOf(pod: Pod, budgets: readonly Budget[]): Budget[] {
+  return budgetsBySelector(budgets, keysOfLabels(pod)).filter((budget) => covers(budget, pod));
+}
+
+export function coveredBy(budget: Budget, pods: readonly Pod[]): Pod[] {
+  return podsByLabel(pods, keysOfSelector(budget.spec?.selector)).filter((pod) => covers(budget, pod));
 }
 
 export function covers(budget: Budget, pod: Pod): boolean {

@@ -1,4 +1,4 @@
-import type { Node } from '../clients/kubernetesObjects.js';
+import type { KubeObject, Node } from '../clients/kubernetesObjects.js';
 import type { V1LabelSelector, V1NodeSelectorRequirement, V1NodeSelectorTerm } from '@kubernetes/client-node';
 
 type Labels = Readonly<Record<string, string>>;
@@ -8,6 +8,17 @@ export function selects(selector: V1LabelSelector | undefined, labels: Labels = 
   if (!selector) return false;
   const equal = Object.entries(selector.matchLabels ?? {}).every(([key, value]) => labels[key] === value);
   return equal && (selector.matchExpressions ?? []).every((requirement) => meets(requirement, labels));
+}
+
+/** Keys for an index. Labels that a selector matches share at least one key with it. Every object has the empty key. */
+export function keysOfLabels({ metadata }: KubeObject): string[] {
+  return ['', ...Object.entries(metadata.labels ?? {}).map(([key, value]) => `${key}=${value}`)];
+}
+
+export function keysOfSelector({ matchLabels = {}, matchExpressions = [] }: V1LabelSelector = {}): string[] {
+  const [label] = Object.entries(matchLabels);
+  const among = matchExpressions.find(({ operator }) => operator === 'In');
+  return label ? [label.join('=')] : (among?.values?.map((value) => `${among.key}=${value}`) ?? ['']);
 }
 
 export function isEmptySelector(selector: V1LabelSelector): boolean {

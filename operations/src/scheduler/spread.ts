@@ -1,3 +1,4 @@
+import { countBy } from 'es-toolkit/array/countBy';
 import type { Pod, Node } from '../clients/kubernetesObjects.js';
 import type { V1TopologySpreadConstraint as Constraint } from '@kubernetes/client-node';
 import { isSelected, untolerated } from './nodeFilters.js';
@@ -40,12 +41,13 @@ function completed(constraint: Constraint, labels: Record<string, string> = {}):
 
 function countDomains(pod: Pod, constraint: Constraint, all: Constraint[], scene: Scene): Map<string, number> {
   const counts = new Map<string, number>();
+  const onNode = countBy(matching(constraint, namespaceOf(pod), scene), ({ spec }) => spec?.nodeName ?? '');
   for (const node of scene.nodes) {
     const { labels = {}, name } = node.metadata;
     if (!all.every(({ topologyKey }) => topologyKey in labels)) continue;
     if (!counted(pod, constraint, node)) continue;
     const domain = labels[constraint.topologyKey] ?? '';
-    counts.set(domain, (counts.get(domain) ?? 0) + matching(constraint, namespaceOf(pod), scene.podsOn(name)));
+    counts.set(domain, (counts.get(domain) ?? 0) + (onNode[name] ?? 0));
   }
   return counts;
 }
@@ -56,12 +58,8 @@ function counted(pod: Pod, constraint: Constraint, node: Node): boolean {
   return nodeTaintsPolicy !== 'Honor' || untolerated(pod, node) === undefined;
 }
 
-function matching({ labelSelector }: Constraint, namespace: string, pods: Pod[]): number {
-  if (!labelSelector || isEmptySelector(labelSelector)) return 0;
-  return pods.filter(
-    (pod) =>
-      pod.metadata.deletionTimestamp === undefined &&
-      namespaceOf(pod) === namespace &&
-      selects(labelSelector, pod.metadata.labels),
-  ).length;
+function matching({ labelSelector }: Constraint, namespace: string, scene: Scene): Pod[] {
+  if (!labelSelector || isEmptySelector(labelSelector)) return [];
+  const selected = scene.selectedBy(labelSelector);
+  return selected.filter((pod) => pod.metadata.deletionTimestamp === undefined && namespaceOf(pod) === namespace);
 }

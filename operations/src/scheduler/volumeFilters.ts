@@ -1,5 +1,6 @@
 import type { Volume, StorageClass, VolumeClaim, Pod, Node } from '../clients/kubernetesObjects.js';
 import type { V1Volume } from '@kubernetes/client-node';
+import { lookupBy } from '../runtime/lookup.js';
 import { namespaceOf, type Scene } from './scene.js';
 import { matchesTerms } from './selectors.js';
 
@@ -29,7 +30,7 @@ function unusable(pod: Pod, volume: V1Volume, node: Node, scene: Scene): string 
   const claim = scene.claim(namespaceOf(pod), name);
   if (!claim) return `claim ${name} does not exist`;
   if (claim.metadata.deletionTimestamp !== undefined) return `claim ${name} is being deleted`;
-  if (claim.spec?.accessModes?.includes('ReadWriteOncePod') && usedByAnother(pod, name, scene))
+  if (claim.spec?.accessModes?.includes('ReadWriteOncePod') && isInUse(claim, scene))
     return `claim ${name} is ReadWriteOncePod, and another pod uses it`;
   return claim.spec?.volumeName ? boundElsewhere(claim, node, scene) : unbound(claim, node, scene);
 }
@@ -44,8 +45,10 @@ function excludes(volume: Volume | undefined, node: Node): boolean {
   return required !== undefined && !matchesTerms(required.nodeSelectorTerms, node);
 }
 
-function usedByAnother(pod: Pod, claim: string, scene: Scene): boolean {
-  return scene.pods.some((other) => namespaceOf(other) === namespaceOf(pod) && claimsOf(other).includes(claim));
+const podsByClaim = lookupBy<Pod>((pod) => claimsOf(pod).map((claim) => `${namespaceOf(pod)}/${claim}`));
+
+function isInUse(claim: VolumeClaim, scene: Scene): boolean {
+  return scene.podsBy(podsByClaim, [`${namespaceOf(claim)}/${claim.metadata.name}`]).length > 0;
 }
 
 function claimsOf({ spec }: Pod): string[] {

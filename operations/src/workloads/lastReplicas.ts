@@ -1,7 +1,7 @@
 import type { Budget, VolumeClaim, Pod } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
-import { covers, namespaceOf } from '../scheduler/scene.js';
-import { boundClaims, byWorkload, isDns, isReplica, whyUnscheduled } from './replicas.js';
+import { budgetsOf, namespaceOf } from '../scheduler/scene.js';
+import { boundClaims, byWorkload, isDns, isReplica, whyUnscheduled, withSiblings } from './replicas.js';
 
 /** What decides in which order the pods of a workload may leave. */
 export type PacingObjects = { pods: Pod[]; budgets: Budget[]; claims: VolumeClaim[] };
@@ -22,7 +22,8 @@ export interface LastReplicas {
 
 /** The workloads that would be down if the drain evicted all pods of the node at once. */
 export function lastReplicasOn(node: string, cluster: PacingObjects): LastReplicas[] {
-  return [...byWorkload(cluster.pods.filter((pod) => isLiving(pod) && isReplica(pod)))].flatMap(([workload, all]) => {
+  const replicas = withSiblings(node, cluster.pods).filter((pod) => isLiving(pod) && isReplica(pod));
+  return [...byWorkload(replicas)].flatMap(([workload, all]) => {
     const ready = all.filter(isServing);
     const [first] = ready;
     if (!first || all.length < 2 || ready.some(({ spec }) => spec?.nodeName !== node)) return [];
@@ -34,7 +35,7 @@ export function lastReplicasOn(node: string, cluster: PacingObjects): LastReplic
 
 /** Whether the drain decides when these pods of a workload leave. If they have a budget, the budget decides. */
 export function mayBePaced(leaving: Pod[], all: Pod[], { budgets, claims }: PacingObjects): boolean {
-  return !leaving.some((pod) => budgets.some((budget) => covers(budget, pod))) && !mustShareNode(all, claims);
+  return leaving.every((pod) => budgetsOf(pod, budgets).length === 0) && !mustShareNode(all, claims);
 }
 
 /** Whether the pod is on another node, or may still get one. */

@@ -42,7 +42,8 @@ export function workloadOf(pod: Pod): string {
   const ofArgo = labels['rollouts-pod-template-hash'];
   const hash = ofArgo ?? labels['pod-template-hash'];
   if (owner.kind !== 'ReplicaSet' || hash === undefined) return `${owner.kind} ${namespace}/${owner.name}`;
-  return `${ofArgo === undefined ? 'Deployment' : 'Rollout'} ${namespace}/${owner.name.replace(new RegExp(`-${hash}$`), '')}`;
+  const parent = owner.name.endsWith(`-${hash}`) ? owner.name.slice(0, -hash.length - 1) : owner.name;
+  return `${ofArgo === undefined ? 'Deployment' : 'Rollout'} ${namespace}/${parent}`;
 }
 
 /** Workloads whose pods use a claim, wherever they run. @param claim NAMESPACE/NAME */

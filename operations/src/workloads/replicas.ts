@@ -1,17 +1,20 @@
+import { groupBy } from 'es-toolkit/array/groupBy';
 import type { VolumeClaim, Pod } from '../clients/kubernetesObjects.js';
-import { namespaceOf } from '../scheduler/scene.js';
+import { lookupBy } from '../runtime/lookup.js';
+import { namespaceOf, withName } from '../scheduler/scene.js';
 import { podController, workloadOf } from './objects.js';
+
+/** Looks pods up by the names of their workloads. */
+export const podsOfWorkloads = lookupBy<Pod>((pod) => [workloadOf(pod)]);
 
 /** Pods by the name of their workload, such as `Deployment media/plex`. */
 export function byWorkload(pods: readonly Pod[]): Map<string, Pod[]> {
-  const groups = new Map<string, Pod[]>();
-  for (const pod of pods) {
-    const workload = workloadOf(pod);
-    const group = groups.get(workload);
-    if (group) group.push(pod);
-    else groups.set(workload, [pod]);
-  }
-  return groups;
+  return new Map(Object.entries(groupBy(pods, workloadOf)));
+}
+
+/** The pods on the node, and the other pods of their workloads. */
+export function withSiblings(node: string, pods: readonly Pod[]): Pod[] {
+  return podsOfWorkloads(pods, pods.filter(({ spec }) => spec?.nodeName === node).map(workloadOf));
 }
 
 /** Whether a controller keeps such a pod running on some node. A task ends, and a daemon belongs to its node. */
@@ -36,10 +39,9 @@ export function boundClaims(pod: Pod, claims: readonly VolumeClaim[]): VolumeCla
   const names = (pod.spec?.volumes ?? []).map(({ name, ephemeral, persistentVolumeClaim }) =>
     ephemeral ? `${pod.metadata.name}-${name}` : persistentVolumeClaim?.claimName,
   );
-  return claims.filter(
-    (claim) =>
-      names.includes(claim.metadata.name) && namespaceOf(claim) === namespaceOf(pod) && Boolean(claim.spec?.volumeName),
-  );
+  return [...new Set(names)]
+    .flatMap((name) => withName(claims, name))
+    .filter((claim) => namespaceOf(claim) === namespaceOf(pod) && claim.spec?.volumeName);
 }
 
 /** Identifies a pod, also if its successor has the same name. */

@@ -8,7 +8,7 @@ import { isAcceptedMissing, subjectOf, subjectOn } from './accepted.js';
 import { lackedNetworks, requestedNetworks } from './networks.js';
 import { type Owners, ownersOf } from './operators.js';
 import { keepsCrashing } from './podState.js';
-import { byWorkload, isReplica } from './replicas.js';
+import { byWorkload, isReplica, withSiblings } from './replicas.js';
 
 /** What a node served before it was changed. Plain JSON, kept in the rollout lease. */
 export interface ServedByNode {
@@ -57,7 +57,7 @@ export function servedBy(
   const identity = { node: name, from: reportedRelease(node) };
   if (!holds(node, 'Ready')) return { ...identity, workloads: {}, daemons: [], devices: {}, drivers: [] };
   const isHere = ({ spec }: Pod): boolean => spec?.nodeName === name;
-  const working = pods.filter((pod) => isWorking(pod, now));
+  const working = withSiblings(name, pods).filter((pod) => isWorking(pod, now));
   const workloads = [...byWorkload(working.filter(isReplica))].filter(([, own]) => own.some(isHere));
   const owners = ownersOf(workloads.flatMap(([, own]) => own));
   const devices = Object.entries(devicesOf(node));

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { parse } from 'yaml';
 import { setRelease } from '../../../driver/stack/stackFile';
-import { withValue } from '../../../driver/stack/yamlEdit';
+import { withValue, withValues } from '../../../driver/stack/yamlEdit';
 import { briefPatched, folders } from '../../support/typed-stacks';
 
 /** Texts before and after `a.k` is set to `v`. */
@@ -64,6 +64,26 @@ describe('driver/stack/yamlEdit', () => {
         assert.equal(withValue(before, ['a', 'k'], value), after);
         assert.equal(withValue(crlf(before), ['a', 'k'], value), crlf(after));
       });
+
+  it('writes several values at once as it would one by one', () => {
+    const text = 'a: &x # shared\n  b: 1 # one\nc: *x\nd:\n  e: { f: 1, g: 2, h: 3 }\n  i:\n    j: 1 # last\n';
+    const all: [string, unknown][] = [
+      ['d.i.k', 2],
+      ['d.l', 3],
+      ['d.i.m', 4],
+      ['d.i.j', 5],
+      ['d.e.f', undefined],
+      ['d.e.g', undefined],
+      ['a.b', 6],
+    ];
+    for (let count = 1; count <= all.length; count++) {
+      const edits = all.slice(0, count).map(([path, value]): [string[], unknown] => [path.split('.'), value]);
+      assert.equal(
+        withValues(text, edits),
+        edits.reduce((edited, edit) => withValue(edited, ...edit), text),
+      );
+    }
+  });
 
   it('keeps the comment of every entry that stays in a list', () => {
     const entry = fc.oneof(fc.nat(5), fc.record({ x: fc.nat(2), y: fc.array(fc.nat(2)) }, { noNullPrototype: true }));

@@ -8,6 +8,12 @@ import { withSecretPipe, withSecretPipes } from '../../../operations/src/clients
 const cat = async (...paths: string[]): Promise<string> => (await promisify(execFile)('cat', paths)).stdout;
 
 describe('secrets for a program that accepts only paths', () => {
+  it('answers a reader that takes many pipes in any order', async () => {
+    const texts = Array.from({ length: 12 }, (_, index) => `text ${index}`);
+    const read = await withSecretPipes(texts, (paths) => cat(...paths.toReversed()));
+    assert.equal(read, texts.toReversed().join(''));
+  });
+
   it('are no files, can be read in any order and again, and may be larger than the buffer of a pipe', async () => {
     const large = 'x'.repeat(200_000);
     const folder = await withSecretPipes(['one', large], async ([first = '', second = '']) => {

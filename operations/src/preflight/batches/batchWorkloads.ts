@@ -3,7 +3,7 @@ import { type Budget, type Pod, namespacedName } from '../../clients/kubernetesO
 import { isLiving } from '../../clients/podLife.js';
 import { covers, namespaceOf, type Scene } from '../../scheduler/scene.js';
 import { podController } from '../../workloads/objects.js';
-import { isRecreated, withoutPods } from '../rules/pods/pods.js';
+import { isRecreated } from '../rules/pods/pods.js';
 import { fitOf, withoutRoom } from '../../scheduler/fit.js';
 import { listed } from '../../runtime/errors.js';
 import { counted } from '../../runtime/words.js';
@@ -19,7 +19,7 @@ const CEPH = ['rook-ceph-osd', 'rook-ceph-mon'];
 
 /** Why a node must be replaced alone because of its pods. */
 export function workloadAlone({ node, evict }: LeavingPods, scene: Scene): string | undefined {
-  const emptied = withoutPods(evict, [node], scene);
+  const emptied = scene.without(evict, [node]);
   const recreated = evict.filter(isRecreated);
   const fits = recreated.map((pod) => ({ pod, nodes: fitOf(pod, emptied) }));
   const unplaceable = fits.filter(({ nodes }) => nodes.length === 0).map(({ pod }) => namespacedName(pod));
@@ -77,7 +77,7 @@ export function cephConflict(leaving: LeavingPods[], scene: Scene): string | und
 function roomConflict(leaving: LeavingPods[], scene: Scene): string | undefined {
   const names = leaving.map(({ node }) => node);
   const evict = leaving.flatMap((one) => one.evict);
-  const left = withoutRoom(evict.filter(isRecreated), withoutPods(evict, names, scene), names);
+  const left = withoutRoom(evict.filter(isRecreated), scene.without(evict, names), names);
   return left.length > 0
     ? `not enough room on other nodes for the pods of all of them: ${listed(left.map(namespacedName), 3)}`
     : undefined;

@@ -8,7 +8,7 @@ import { usesVolume, workloadOf } from '../../../workloads/objects.js';
 import { isPrimary } from '../../../workloads/cloudNativePg.js';
 import { notReadyFor, STARTS_WITHIN, whyPodIsNotReady } from '../../../workloads/podState.js';
 import { findingsAbout, type Finding, type FindingOrList } from '../../../runtime/findings/finding.js';
-import { covers } from '../../../scheduler/scene.js';
+import { budgetsOf, coveredBy } from '../../../scheduler/scene.js';
 import { counted, ended, named, sentence } from '../../../runtime/words.js';
 import type { NamedSubject } from '../../../runtime/findings/subject.js';
 import { person } from '../../../runtime/findings/ways.js';
@@ -36,11 +36,11 @@ export function budgetFindings(
   const running = leaving.evict.filter((pod) => isLiving(pod) && pod.status?.phase !== 'Pending');
   const several = running.flatMap((pod) => twoBudgets(pod, leaving.node, budgets));
   const single = budgets.flatMap((budget) => {
-    const covered = running.filter((pod) => covers(budget, pod) && !isGuardedByStorage(pod) && isGuarded(pod, budget));
+    const covered = coveredBy(budget, running).filter((pod) => !isGuardedByStorage(pod) && isGuarded(pod, budget));
     const [first] = covered;
     if (!first || operatorBudgets.includes(namespacedName(budget))) return [];
     if (isDeleted(budget, leaving, state)) return [];
-    const isOfPrimary = pods.every((pod) => !isLiving(pod) || !covers(budget, pod) || isPrimary(pod));
+    const isOfPrimary = coveredBy(budget, pods).filter(isLiving).every(isPrimary);
     return isOfPrimary && !budget.status?.disruptionsAllowed
       ? switchover(budget, first, leaving, pods, now)
       : oneBudget(budget, covered, leaving, pods, now);
@@ -94,7 +94,7 @@ function brokenPods(pods: Pod[], { repaired }: Leaving, now: number): string[] {
 
 /** If two budgets cover a pod, the eviction API always answers with error 500. */
 function twoBudgets(pod: Pod, node: string, budgets: Budget[]): FindingOrList {
-  const names = budgets.filter((budget) => covers(budget, pod)).map(namespacedName);
+  const names = budgetsOf(pod, budgets).map(namespacedName);
   if (names.length < 2) return [];
   return blocker('budgets-overlap', {
     node,
@@ -116,8 +116,7 @@ function oneBudget(budget: Budget, covered: Pod[], leaving: Leaving, pods: Pod[]
       message: `The drain of ${node} would never end, because the ${object} never allows an eviction. It has ${ruleOf(budget)}, and covers ${counted(expectedPods, 'pod')}.`,
       next: person(wayOut(budget, covered)),
     });
-  const all = pods.filter((pod) => covers(budget, pod));
-  if (allowed === 0) return notNow(about, budget, covered, brokenPods(all, leaving, now));
+  if (allowed === 0) return notNow(about, budget, covered, brokenPods(coveredBy(budget, pods), leaving, now));
   const stuck = covered.filter((pod) => unplaceable.includes(pod));
   if (covered.length <= allowed || stuck.length < allowed) return [];
   return blocker('budget-without-room', {

@@ -12,7 +12,7 @@ import { claimElsewhere } from '../../../scheduler/volumeFilters.js';
 import { podController, workloadOf } from '../../../workloads/objects.js';
 import { byWorkload } from '../../../workloads/replicas.js';
 import { emptyDirLosses } from '../storage/lostEmptyDirs.js';
-import { isRecreated, withoutPods } from './pods.js';
+import { isRecreated } from './pods.js';
 
 const { warning } = findingsAbout('scheduling');
 
@@ -37,7 +37,7 @@ export function placementFindings(edits: Map<string, NodeEdit>, state: SceneObje
       (pod) => stopped.includes(pod) || (mayStart(pod, before, scene) && !mayStart(pod, after, scene)),
     );
     if (unwanted.length === 0) return [];
-    const emptied = withoutPods(unwanted, [], scene);
+    const emptied = scene.without(unwanted);
     const homeless = unwanted.filter((pod) => isRecreated(pod) && !isDaemon(pod) && fitOf(pod, emptied).length === 0);
     const others = stopped.filter((pod) => !homeless.includes(pod));
     return [

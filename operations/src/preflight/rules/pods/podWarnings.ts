@@ -5,6 +5,7 @@ import { podController, workloadOf } from '../../../workloads/objects.js';
 import { byWorkload } from '../../../workloads/replicas.js';
 import { findingsAbout, type FindingDetails, type Finding } from '../../../runtime/findings/finding.js';
 import type { FindingCode } from '../../../runtime/findings/findingCodes.js';
+import { podsOfWorkloads } from '../../../workloads/replicas.js';
 import { type Drain, whyPending } from './pods.js';
 import { named } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
@@ -32,8 +33,7 @@ export function podWarnings(drains: Drain[], removed: string[]): Finding[] {
 
 /** Pods that wait for their node, and whose workload is down meanwhile. It is routine if others keep serving. */
 function podsDownDuring({ unplaceable, emptied }: Drain): Pod[] {
-  const available = new Set(emptied.pods.filter(isServing).map(workloadOf));
-  return unplaceable.filter((pod) => !available.has(workloadOf(pod)));
+  return unplaceable.filter((pod) => !emptied.podsBy(podsOfWorkloads, [workloadOf(pod)]).some(isServing));
 }
 
 export function workloadsDown(drain: Drain): Set<string> {

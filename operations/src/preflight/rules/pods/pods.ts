@@ -53,18 +53,13 @@ export function predictDrain(
   const terminating = scene.podsOn(node).filter(isTerminating).filter(isEvicted);
   const evict = pods.filter(isEvicted);
   const recreated = evict.filter(isRecreated);
-  const emptied = withoutPods(together.flatMap(podsOn).filter(isEvicted), together, scene);
+  const emptied = scene.without(together.flatMap(podsOn).filter(isEvicted), together);
   // A nodeName in the template bypasses the scheduler, and so the cordon.
   const fit = (pod: Pod): string[] =>
     sets.get(workloadOf(pod))?.spec?.template?.spec?.nodeName === node ? [node] : fitOf(pod, emptied);
   const fits = new Map(recreated.map((pod) => [pod, fit(pod)]));
   const unplaceable = recreated.filter((pod) => fits.get(pod)?.length === 0);
   return { node, together, pods, evict, terminating, recreated, fits, unplaceable, emptied };
-}
-
-export function withoutPods(gone: Pod[], cordoned: string[], scene: Scene): Scene {
-  const left = scene.pods.filter((pod) => !gone.includes(pod));
-  return scene.with(left, cordoned);
 }
 
 /** Pods that start on other nodes while this one is away. */

@@ -7,6 +7,7 @@ import { named } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
 import { boundClaims } from '../../../workloads/replicas.js';
 import { ownServer } from './bootNeeds.js';
+import { withName } from '../../../scheduler/scene.js';
 import { movingPods, type Drain } from './pods.js';
 import type { KubernetesState } from '../../snapshot.js';
 
@@ -50,7 +51,7 @@ export function serverAddresses(pod: Pod, cluster: Pick<Cluster, 'claims' | 'vol
 
 function boundVolumes(pod: Pod, cluster: Pick<Cluster, 'claims' | 'volumes'>): NonNullable<Volume['spec']>[] {
   return boundClaims(pod, cluster.claims).flatMap(
-    ({ spec }) => cluster.volumes.find(({ metadata }) => metadata.name === spec?.volumeName)?.spec ?? [],
+    ({ spec }) => withName(cluster.volumes, spec?.volumeName)[0]?.spec ?? [],
   );
 }
 

@@ -2,6 +2,7 @@ import { statSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import { messageOf, orUndefined } from '../runtime/errors.js';
 import { startProgram } from '../runtime/processes/startProgram.js';
+import { toolErrorLine } from '../runtime/processes/toolError.js';
 import type { KubeObject } from './kubernetesObjects.js';
 import { withSecretFile } from './secretFile.js';
 import { withSecretPipe } from './secretPipes.js';
@@ -441,17 +442,21 @@ export class TalosCli {
     if (code === 0) return stdout;
     // With a configuration that it refuses, Talos sends the differences, which may have secrets.
     const text = stderr.replace(/\ndiff:.*/s, '').trim();
-    // The error is at the end, possibly after a help text.
-    const end = text.split('\n').slice(-4).join(' ').replace(/\s+/g, ' ').replace(NO_CONNECTION, '$1').trim();
-    throw new TalosError(classify(text), `${command}: ${end || `exit code ${code}`}`);
+    // talosctl puts the node's address before each message of the installer.
+    const own = `\n${text}`.replaceAll(`\n${targetOf(args)}: `, '\n');
+    const reason = toolErrorLine(own).replace(NO_CONNECTION, '$1');
+    throw new TalosError(classify(text), `${command}: ${reason || `exit code ${code}`}`);
   }
 }
 
 /** The command for messages, without paths of credentials, and with its target only once. */
 function describeCall(args: string[]): string {
-  const target = args[args.indexOf('--nodes') + 1] ?? '';
   const end = args.findIndex((arg) => ['--talosconfig', '--nodes', '--with-secrets', '--file'].includes(arg));
-  return `talosctl ${args.slice(0, end).join(' ')} (${target})`;
+  return `talosctl ${args.slice(0, end).join(' ')} (${targetOf(args)})`;
+}
+
+function targetOf(args: string[]): string {
+  return args[args.indexOf('--nodes') + 1] ?? '';
 }
 
 /** If a node fails, talosctl may only print a warning and exit with 0. So an empty result is an error. */

@@ -1,14 +1,16 @@
 import * as proxmox from '@muhlba91/pulumi-proxmoxve';
+import { keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import type * as pulumi from '@pulumi/pulumi';
 import { hasSecureBoot } from '../config/nodes/images';
+import { scratchDisksOf } from '../config/nodes/scratchDisks';
 import { describeMachine, type NodePlan, targetOf } from '../config/plan';
 import { VM_PROPERTIES } from '../config/planner/vmProperties';
 import type { StackConfig } from '../config/schema';
 import { cloudInitOf } from '../config/machines/cloudInit';
 import { bootConfiguration } from '../config/nodes/bootConfiguration';
 import { dataDiskOf, scratchDisks, systemDiskOf, vmHardware } from '../config/machines/vmHardware';
-import { OPTION_KINDS, propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
+import { OPTION_KINDS, propertyWith, SPEED_LIMITS } from '@prox-ops/operations/vmOptions/optionTable';
 import { withOwnershipTag } from '@prox-ops/operations/clients/proxmox/ownershipTag';
 import type { DoomedVm } from '@prox-ops/operations/deletion/doomed';
 import { runContext, type RunContext } from '@prox-ops/operations/runtime/contract/runContext';
@@ -186,12 +188,15 @@ function besideSystemDisk({ bios, vm }: NodePlan): string[] {
 /** Properties for which the provider always reports a difference (pulumi-proxmoxve #664), and those that a VM may keep. */
 export function ignoredPaths(node: NodePlan): string[] {
   const { dataDisks, kept, inPlace, keeps = [] } = node;
-  // DataDiskSize grows the data disk.
-  const speeds = [
-    'disks[0].speed',
-    ...ofFurtherDisks(dataDisks, ['speed', 'size']),
-    ...ofFurtherDisks(scratchDisks(node), ['speed']),
-  ];
+  const slots = ['system', ...[...dataDisks, ...scratchDisksOf(node)].map(keyOf)];
+  // The provider reads a speed only from a disk that has a limit.
+  const isLimited = (slot: string): boolean =>
+    Object.keys(node.vm.disks?.[slot] ?? {}).some((key) => key in SPEED_LIMITS);
+  const speeds = slots.flatMap((slot, index) => [
+    ...(isLimited(slot) ? [] : [`disks[${index}].speed`]),
+    // DataDiskSize grows a data disk.
+    ...(index > 0 && index <= dataDisks.length ? [`disks[${index}].size`] : []),
+  ]);
   const template = inPlace?.release ? ['clone.vmId'] : [];
   // A data disk that an adopted VM owns may have been moved. The provider would move it back, which needs a stop.
   const storages = inPlace ? ofFurtherDisks(dataDisks, ['datastoreId']) : [];

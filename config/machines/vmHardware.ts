@@ -3,6 +3,9 @@ import type { VmNeeds } from '@prox-ops/operations/runtime/contract/contract';
 import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
 import { keyOf, serialOf, usualOptions } from '@prox-ops/operations/clients/diskSlots';
 import type { Unwrap } from '@pulumi/pulumi';
+import { SPEED_LIMITS } from '@prox-ops/operations/vmOptions/optionTable';
+import { omit } from 'es-toolkit/object/omit';
+import type { Mapping } from '../reading/values';
 import { cloudInitOf } from './cloudInit';
 import type { DataDiskPlan } from '../nodes/placement';
 import type { NicPlan, NodePlan } from '../plan';
@@ -72,7 +75,12 @@ function networkDevice({ bridge, mac, vlan, trunks, mtu }: NicPlan): Nic {
 
 export function systemDiskOf(node: NodePlan): Disk {
   const { vm, storage, hardware } = node;
-  return { ...diskAt(systemDiskSlot(vm), node), ...vm.disks?.system, datastoreId: storage, size: hardware.disk };
+  return {
+    ...diskAt(systemDiskSlot(vm), node),
+    ...withSpeed(vm.disks?.system),
+    datastoreId: storage,
+    size: hardware.disk,
+  };
 }
 
 export function nextVmOf(node: NodePlan): VmAwaitingDisk {
@@ -118,7 +126,14 @@ export function scratchDisks(node: NodePlan): Disk[] {
 }
 
 function optionsAt(slot: number, node: NodePlan): Disk {
-  return { ...diskAt(keyOf({ slot }), node), ...node.vm.disks?.[keyOf({ slot })] };
+  return { ...diskAt(keyOf({ slot }), node), ...withSpeed(node.vm.disks?.[keyOf({ slot })]) };
+}
+
+/** The options of a disk, with its limits in the provider's block. */
+function withSpeed(options: Mapping = {}): Partial<Disk> {
+  const limits = Object.entries(SPEED_LIMITS).filter(([part]) => part in options);
+  const speed = Object.fromEntries(limits.map(([part, argument]) => [argument, options[part]]));
+  return { ...omit(options, Object.keys(SPEED_LIMITS)), ...(limits.length > 0 && { speed }) };
 }
 
 function diskAt(key: string, { vm }: NodePlan): Disk {

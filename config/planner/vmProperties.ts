@@ -1,3 +1,4 @@
+import type { SPEED_LIMITS } from '@prox-ops/operations/vmOptions/optionTable';
 import type { SettableArgument } from '../shapes/vm';
 
 function below<Parent extends string, Key extends string>(parent: Parent, ...keys: Key[]): `${Parent}.${Key}`[] {
@@ -39,6 +40,7 @@ const BY_METHOD = {
   restart: [
     ...WHILE_OFF,
     ...below('disks[*]', 'cache', 'discard', 'iothread', 'ssd'),
+    'disks[0].serial',
     // For these, Proxmox unplugs a NIC from the running machine or from its bridge.
     ...below('networkDevices[*]', 'firewall', 'model', 'mtu', 'queues'),
     ...below('networkDevices[0]', 'bridge', 'vlanId'),
@@ -54,8 +56,9 @@ type CoveredBy<Path extends string> = Path extends `${infer Block}[*].${infer Ke
   ? `${Block}.${Key}`
   : Path | `${Path}.${string}`;
 
-/** The method for a serial number depends on the kind of its disk: see `replacingPaths`. */
-type ArgumentWithMethod = CoveredBy<(typeof BY_METHOD)[VmMethod][number]> | 'disks.serial';
+/** The method for a serial number depends on the kind of its disk: see `replacingPaths`. The limits are its `speed`. */
+type ArgumentWithMethod =
+  CoveredBy<(typeof BY_METHOD)[VmMethod][number]> | 'disks.serial' | `disks.${keyof typeof SPEED_LIMITS}`;
 
 /** Without a method, the provider would change a running VM, and the plan would show neither a drain nor a restart. */
 type NeedsMethodInVmProperties = Record<Exclude<SettableArgument, ArgumentWithMethod>, 'has no method'>;

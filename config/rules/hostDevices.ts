@@ -40,6 +40,8 @@ function kindOf(config: Part, node: NodeConfig, device: string): Kind {
   const partition = device.startsWith(system) && /^(p|-part)?\d+$/.test(device.slice(system.length));
   if (device === system || partition) return 'system';
   if (metal) return 'absent';
+  const ofSystem = vm.disks?.system?.serial;
+  if (ofSystem !== undefined && device.replace(/-part\d+$/, '').endsWith(ofSystem)) return 'system';
   const slots = plannedDataDisks(config, node).map(({ slot }) => slot);
   const serials = Object.values(vm.disks ?? {}).flatMap((disk) => ('serial' in disk && disk.serial) || []);
   if (serials.some((serial) => device.endsWith(serial))) return 'data';

@@ -1,4 +1,5 @@
-import type { ComparedArgument } from '@prox-ops/operations/vmOptions/optionTable';
+import { type ComparedArgument, SPEED_LIMITS } from '@prox-ops/operations/vmOptions/optionTable';
+import { mapValues } from 'es-toolkit/object/mapValues';
 import { z } from 'zod';
 import { cpuType } from './cpuType';
 import { flag, form, mappingId, oneOf, storage, text, whole } from './scalars';
@@ -38,11 +39,17 @@ const diskOptions = {
   ssd: flag.describe('Show it as an SSD. Default: true, except on VirtIO.'),
   backup: flag.describe('Whether Proxmox backups include it. Default for a data disk: proxmox.backupDataDisks.'),
   replicate: flag.describe('Whether Proxmox replication includes it.'),
+  ...mapValues(SPEED_LIMITS, () => whole(1).describe('Speed limit, as in Proxmox.')),
 };
 
 const systemDisk = some({
   ...diskOptions,
   interface: oneOf('scsi0', 'virtio0').describe('Bus. Nodes with the same host and variant must have the same.'),
+  // By these, Talos' selectors and the deletion check know the other disks.
+  serial: form(
+    /^(?!data|scratch)[\w.:-]{1,20}$/,
+    'up to 20 letters, digits and _ . : - that begin neither with data nor with scratch',
+  ).describe('Serial number.'),
 });
 
 const furtherDisk = some({

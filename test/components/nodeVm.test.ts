@@ -47,7 +47,22 @@ describe('components/nodeVm', () => {
     assert.ok(changed.includes('disks[0].cache') && changed.includes('watchdog.enabled'));
     assert.deepEqual(
       changed.filter((path) => !after!.replacing.some((start) => path.startsWith(start))),
-      [],
+      // Proxmox applies a speed limit to the running VM.
+      ['disks[0].speed.read', 'disks[1].speed.iopsWrite'],
+    );
+  });
+
+  it('ignores the speed only of a disk without a limit, so that a new limit reaches its VM', () => {
+    const edits = { 'roles.worker.dataDisk': 9, 'nodes.work-1.vm.disks.scsi1.mbps_wr': 80 };
+    const config = validate(twoHosts(edits));
+    const node = planCluster(config).nodes[1]!;
+    assert.deepEqual(
+      ignoredPaths(node).filter((path) => path.startsWith('disks')),
+      ['disks[0].speed', 'disks[1].size'],
+    );
+    assert.deepEqual(
+      vmHardware(config, node).disks?.map(({ speed }) => speed),
+      [undefined, { write: 80 }],
     );
   });
 

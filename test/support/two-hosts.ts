@@ -29,7 +29,10 @@ export const VM_ARGUMENTS = {
   agent: { trim: false },
   audioDevice: { device: 'AC97' },
   cpu: { type: 'x86-64-v3', flags: ['+aes', '-pcid'], limit: 1.5, numa: true, units: 200 },
-  disks: { system: { aio: 'native', cache: 'directsync' }, scsi1: { discard: 'ignore', iothread: false, ssd: false } },
+  disks: {
+    system: { aio: 'native', cache: 'directsync', mbps_rd: 400, serial: 'boot' },
+    scsi1: { discard: 'ignore', iothread: false, ssd: false, iops_wr: 900 },
+  },
   efiDisk: { type: '2m' },
   hostpcis: { hostpci0: { pcie: false, rombar: false, xvga: true } },
   keyboardLayout: 'de',

@@ -1,3 +1,5 @@
+import { mapValues } from 'es-toolkit/object/mapValues';
+
 /*
  * Proxmox and the provider describe a VM in different words. Proxmox has options, which consist of parts:
  * `net0: virtio=BC:24:11:00:00:01,tag=62`. The provider has blocks of arguments: `networkDevices: [{ vlanId: 62 }]`.
@@ -42,6 +44,18 @@ function sameNames<Name extends string>(usual: Record<Name, Argument>): Record<N
   const parts = Object.entries<Argument>(usual).map(([name, value]) => [name, part(name, value)]);
   return Object.fromEntries(parts) as Record<Name, Part<Name>>;
 }
+
+/** The speed limits of a disk, with their names in its block `speed` of the provider. The stack file has those of Proxmox. */
+export const SPEED_LIMITS = {
+  iops_rd: 'iopsRead',
+  iops_rd_max: 'iopsReadBurstable',
+  iops_wr: 'iopsWrite',
+  iops_wr_max: 'iopsWriteBurstable',
+  mbps_rd: 'read',
+  mbps_rd_max: 'readBurstable',
+  mbps_wr: 'write',
+  mbps_wr_max: 'writeBurstable',
+} as const;
 
 const ROWS = {
   acpi: { parts: singleValue('acpi', true) },
@@ -106,6 +120,7 @@ const ROWS = {
     parts: {
       ...sameNames({ interface: '', size: 0, serial: '', aio: 'io_uring', cache: 'none', discard: 'ignore' }),
       ...sameNames({ backup: true, replicate: true, iothread: false, ssd: false }),
+      ...sameNames(mapValues(SPEED_LIMITS, () => 0)),
       storage: part('datastoreId', ''),
     },
   },

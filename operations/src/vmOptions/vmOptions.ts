@@ -2,8 +2,16 @@ import { mapValues } from 'es-toolkit/object/mapValues';
 import { DEFAULT_AIO } from '../clients/diskSlots.js';
 import { optionParts, sizeInGib, tagsIn } from '../clients/proxmox/options.js';
 import { isCsiVolume } from '../dataDisk/holder.js';
-import type { Mapping } from '../runtime/values.js';
-import { type Argument, isDevice, optionFamily, OPTION_KINDS, SYSTEM_DISK, WHOLE_VALUE } from './optionTable.js';
+import { mapping, type Mapping } from '../runtime/values.js';
+import {
+  type Argument,
+  isDevice,
+  optionFamily,
+  OPTION_KINDS,
+  SPEED_LIMITS,
+  SYSTEM_DISK,
+  WHOLE_VALUE,
+} from './optionTable.js';
 import { isOwnershipTag } from '../clients/proxmox/ownershipTag.js';
 import { GIB } from '../runtime/sizes.js';
 
@@ -113,13 +121,21 @@ export function plannedOptions(args: object): VmOptions {
       const option = String(namedSlot ?? kind.replace(/N$/, String(index)));
       // The provider adds such a block to the inputs of a VM that lacks the device.
       if (isDevice(option) && given['enabled'] === false) continue;
+      const values = { ...given, ...speedLimitsIn(given) } as Block;
       const texts: Parts = {};
       for (const [part, { argument, sent = '' }] of parts)
-        if (argument !== slot) texts[part] = textOf(given[argument] ?? sent);
+        if (argument !== slot) texts[part] = textOf(values[argument] ?? sent);
       options[option] = normalized(option, texts);
     }
   }
   return withSystemDisk({ ...options, ...cloudInitOptions(all['initialization'] ?? {}) });
+}
+
+/** The limits that a disk of the provider has, by their names in Proxmox. The provider writes 0 for the others. */
+export function speedLimitsIn(disk: object): Mapping {
+  const speed = mapping(mapping(disk)['speed']);
+  const limits = Object.entries(SPEED_LIMITS).filter(([, argument]) => Number(speed[argument]) > 0);
+  return Object.fromEntries(limits.map(([part, argument]) => [part, speed[argument]]));
 }
 
 function cloudInitOptions({ ipConfigs = [], dns }: CloudInit): VmOptions {

@@ -124,7 +124,9 @@ describe('plan: the live machine and the next one', () => {
     [{ net0: `${net0},tag=20` }, 'net0.tag', 'set cluster.vlan: 20'],
     [{ memory: '65536' }, 'memory', 'set nodes.c1.hardware.memory: 65536'],
     [{ scsi0: `${scsi0},cache=writeback` }, 'system.cache', 'vm: { disks: { system: { cache: writeback } } }'],
-    [{ scsi0: `${scsi0},mbps_wr=50` }, 'system.mbps_wr', 'has no key'],
+    [{ scsi0: `${scsi0},mbps_wr=50` }, 'system.mbps_wr', 'vm: { disks: { system: { mbps_wr: 50 } } }'],
+    [{ scsi0: `${scsi0},serial=boot` }, 'system.serial', 'vm: { disks: { system: { serial: boot } } }'],
+    [{ scsi0: `${scsi0},serial=data` }, 'system.serial', 'has no key'],
     [
       { virtio1: 'tank:vm-8001-disk-1,size=1T' },
       'virtio1',

@@ -2,6 +2,7 @@ import { FIRST_CNI } from '@prox-ops/operations/addOns/firstRelease';
 import * as k8s from '@pulumi/kubernetes';
 import * as pulumi from '@pulumi/pulumi';
 import { ciliumRelease, type CiliumRelease } from '../config/addOns/ciliumRelease';
+import { refusedCiliumValues } from '../config/failures/ciliumValues';
 import { missingCrds } from '../config/failures/missingCrds';
 import { withRunError } from '../config/load';
 import { ConfigError } from '../config/problem';
@@ -102,6 +103,7 @@ export class AddOns extends Component<AddOnsArgs> {
     const directory = pulumi.getRootDirectory();
     const chart = withRunError(() => {
       const problems = isNewCluster ? missingCrds(config, directory).certain : [];
+      if (!cilium) problems.push(...refusedCiliumValues(config, directory));
       if (problems.length > 0) throw new ConfigError(problems);
       return cilium ?? ciliumRelease(config, directory);
     });

@@ -1,9 +1,8 @@
 import { existsSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
-import { familyOf } from '../values/ip';
 import { ConfigError, Problem } from '../problem';
 import type { StackConfig } from '../schema';
-import { isMapping, valueAt, type Mapping } from '../reading/values';
+import { isMapping, type Mapping } from '../reading/values';
 import { kubernetesValues } from '../reading/patchText';
 import { keptFile } from '../reading/keptFiles';
 import { readTextFile, Unreadable } from '../reading/textFile';
@@ -14,50 +13,6 @@ export interface CiliumRelease {
   chart: string;
   version?: string;
   values: Mapping;
-}
-
-/** A value without which Cilium does not start on Talos. */
-interface Needed {
-  path: string;
-  expected: string;
-  isRight: (value: unknown) => boolean;
-}
-
-const LOADS_MODULES = 'SYS_MODULE';
-
-const NEEDED: Needed[] = [
-  {
-    path: 'k8sServiceHost',
-    expected: 'localhost (KubePrism), because the API has no service address before Cilium runs',
-    isRight: (value) => typeof value === 'string' && value !== '',
-  },
-  {
-    path: 'k8sServicePort',
-    expected: '7445 (KubePrism)',
-    isRight: (value) => value !== undefined && value !== '',
-  },
-  ...['ciliumAgent', 'cleanCiliumState'].map((container) => ({
-    path: `securityContext.capabilities.${container}`,
-    expected: `a list without ${LOADS_MODULES}, because Talos lets no pod load kernel modules`,
-    isRight: (value: unknown) => Array.isArray(value) && !value.includes(LOADS_MODULES),
-  })),
-];
-
-/** Whether the pods of a cluster have each address family, by its key in Cilium's values. */
-export function podFamilies({ subnet, ipv6 }: StackConfig['cluster']): Record<'ipv4' | 'ipv6', boolean> {
-  const family = familyOf(subnet);
-  return { ipv4: family === 4, ipv6: family === 6 || ipv6 !== undefined };
-}
-
-/** If Kubernetes assigns the pod networks, Cilium waits until its node has one of each family that is enabled. */
-function neededFamilies(cluster: StackConfig['cluster'], values: Mapping): Needed[] {
-  if (valueAt(values, ['ipam', 'mode']) !== 'kubernetes') return [];
-  const absent = Object.entries(podFamilies(cluster)).filter(([, has]) => !has);
-  return absent.map(([key]) => ({
-    path: `${key}.enabled`,
-    expected: 'false, as for the pods of this cluster',
-    isRight: (value = key === 'ipv4') => String(value) === 'false',
-  }));
 }
 
 /**
@@ -94,9 +49,7 @@ function inspectFiles({ cluster, cilium }: StackConfig, directory: string): { va
   const missing = isPath(cilium.chart) && !existsSync(resolve(directory, cilium.chart));
   const problems = missing ? [new Problem(['cilium', 'chart'], 'a chart at this path', `no ${cilium.chart}`)] : [];
   const values = readValues(cilium.values, directory);
-  if (values instanceof Problem) return { problems: [...problems, values] };
-  const needed = [...NEEDED, ...neededFamilies(cluster, values)];
-  return { values, problems: [...problems, ...missingValues(needed, values, cilium.values)] };
+  return values instanceof Problem ? { problems: [...problems, values] } : { values, problems };
 }
 
 function isPath(chart: string): boolean {
@@ -116,16 +69,5 @@ function readValues(file: string, directory: string): Mapping | Problem {
     if (!(error instanceof Unreadable)) throw error;
     const { expected, found, sentence } = error;
     return new Problem(['cilium', 'values'], expected, `${file}: ${found}`, sentence && `${file}: ${sentence}`);
-  }
-}
-
-function* missingValues(needed: Needed[], values: Mapping, file: string): Generator<Problem> {
-  for (const { path, expected, isRight } of needed) {
-    const value = valueAt(values, path.split('.'));
-    if (isRight(value)) continue;
-    const found = value === undefined ? 'none' : JSON.stringify(value);
-    const cause = value === undefined ? `does not set ${path}` : `sets ${path} to ${found}`;
-    const sentence = `Cilium would not work, because ${file} ${cause}. Set it to ${expected}.`;
-    yield new Problem(['cilium', 'values'], `${path} in ${file} to be ${expected}`, found, sentence);
   }
 }

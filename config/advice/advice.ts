@@ -9,9 +9,10 @@ import { selectorsWithoutMatch } from '../patches/diskSelectors';
 import { repeatedInterfaces } from '../patches/interfaces';
 import { unchosenKubeProxy } from '../patches/kubeProxy';
 import { loadBalancerLabel } from '../patches/loadBalancerLabel';
+import { overriddenKeys } from '../patches/overriddenKeys';
 import { overwrittenSettings } from '../patches/overwritten';
 import { missingKernelArguments } from '../patches/kernelArguments';
-import { Problem } from '../problem';
+import { grouped, Problem } from '../problem';
 import { volumesWithoutDisk } from '../rules/dataDisks';
 import { nodeEntries } from '../rules/rule';
 import type { StackConfig } from '../schema';
@@ -24,11 +25,12 @@ import { dataDisksOnOneHost } from './oneHost';
 
 /** Warnings about a valid configuration. */
 export function configWarnings(config: StackConfig): Problem[] {
-  return [
+  return grouped([
     ...controlPlaneSpread(onlyVms(config)),
     ...dataDisksOnOneHost(config),
     ...mixedGpus(config),
     ...overwrittenSettings(config),
+    ...overriddenKeys(config),
     ...appendedLists(config),
     ...repeatedInterfaces(config),
     ...missingKernelArguments(config),
@@ -40,7 +42,7 @@ export function configWarnings(config: StackConfig): Problem[] {
     ...tooFewDriverHosts(config),
     ...documentsForControlPlanes(config),
     ...volumeAdvice(onlyVms(config)),
-  ];
+  ]);
 }
 
 /** A missing data disk is also why the selector finds nothing. */

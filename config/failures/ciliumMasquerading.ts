@@ -1,6 +1,7 @@
 import { readEntry } from '../addOns/bootstrap';
 import { listOf, valueAt, type Mapping } from '../reading/values';
-import { textsInList, type Failure, type PatchedMachine } from './machine';
+import { Problem } from '../problem';
+import { textsInList, type PatchedMachine } from './machine';
 
 /**
  * With BPF host routing, CoreDNS does not reach the resolver of Talos. The files only describe the first Cilium, so the
@@ -11,21 +12,22 @@ export function masqueradingRule(
   directory: string,
   values: Mapping | undefined,
   running?: object,
-): (machine: PatchedMachine) => Failure[] {
+): (machine: PatchedMachine) => Problem[] {
   const controlPlane = machines.find(({ node }) => node.role === 'controlplane');
   const at = inValues(values) ? ['cilium', 'values'] : controlPlane && otherPlace(controlPlane, directory, running);
   if (!at) return () => [];
-  const failure: Failure = {
-    // Talos' guide reports it for Cilium 1.16. Clusters with later releases and socketLB are known to work.
-    certain: 'never',
+  // Only a warning: Talos' guide reports it for Cilium 1.16, and clusters with later releases and socketLB are known to work.
+  const failure = new Problem(
     at,
-    expected: 'bpf.hostLegacyRouting: true, or forwardKubeDNSToHost: false',
-    found: 'bpf.masquerade: true',
-    message: (nodes) =>
+    'bpf.hostLegacyRouting: true, or forwardKubeDNSToHost: false',
+    'bpf.masquerade: true',
+    (nodes) =>
       `Pods may resolve no outside name, because Cilium's bpf.masquerade can keep CoreDNS from the resolver of Talos on ${nodes}.`,
-    remedy:
-      'Set bpf.hostLegacyRouting: true for Cilium, or machine.features.hostDNS.forwardKubeDNSToHost: false in a patch.',
-  };
+    {
+      remedy:
+        'Set bpf.hostLegacyRouting: true for Cilium, or machine.features.hostDNS.forwardKubeDNSToHost: false in a patch.',
+    },
+  );
   return ({ setting }) => (setting('machine.features.hostDNS.forwardKubeDNSToHost') === true ? [failure] : []);
 }
 

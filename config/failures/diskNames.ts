@@ -5,7 +5,8 @@ import { linkSelector } from '../nodes/placement';
 import { scratchDisksOf } from '../nodes/scratchDisks';
 import { systemDiskSlot } from '../nodes/vmArguments';
 import type { NodePlan } from '../plan';
-import { textsInList, type Failure, type PatchedMachine } from './machine';
+import { Problem } from '../problem';
+import { textsInList, type PatchedMachine } from './machine';
 
 /** A whole name of the kernel, as a device or in the quotes of a selector. */
 const KERNEL_NAME = /(?<=^|['"])(\/dev\/|(?<=dev_path\.\w+\(['"]))([sv]d[a-z]+|nvme\d+n\d+)(?=$|['"])/;
@@ -13,10 +14,10 @@ const KERNEL_NAME = /(?<=^|['"])(\/dev\/|(?<=dev_path\.\w+\(['"]))([sv]d[a-z]+|n
 const BY_LINK = 'Use its link in /dev/disk/by-id, which talosctl get disks -o yaml shows.';
 
 /** Linux names disks in the order in which they answer. That usually works, so this is only a warning. */
-export function disksByName({ node, documents, setting, placeOf }: PatchedMachine): Failure[] {
+export function disksByName({ node, documents, setting, placeOf }: PatchedMachine): Problem[] {
   const selectors = documents.map((document) => valueAt(document, ['provisioning', 'diskSelector', 'match']));
   const devices = listOf(setting('machine.disks')).map((disk) => valueAt(disk, ['device']));
-  return textsInList([...selectors, ...devices]).flatMap((text): Failure[] => {
+  return textsInList([...selectors, ...devices]).flatMap((text): Problem[] => {
     const [name, , short = ''] = KERNEL_NAME.exec(text) ?? [];
     if (name === undefined) return [];
     const found = withoutDecrypted(name);
@@ -31,7 +32,7 @@ export function disksByName({ node, documents, setting, placeOf }: PatchedMachin
     const message = (nodes: string): string => `Talos may take the wrong disk or none on ${nodes}, because ${cause}.`;
     const remedy = meant && !devices.includes(text) ? selectorAdvice(node, meant.slot) : BY_LINK;
     const at = placeOf(JSON.stringify(text), devices.includes(text) ? 'machine.disks' : 'provisioning');
-    return [{ certain: 'never', at, expected: 'a stable link to the disk', found, message, remedy }];
+    return [new Problem(at, 'a stable link to the disk', found, message, { remedy })];
   });
 }
 

@@ -1,7 +1,8 @@
 import { isIP } from 'node:net';
-import { networkContains, parseNetwork } from '../values/ip';
+import { isInSubnets, isSubnet } from '../values/ip';
 import { withoutDecrypted } from '../reading/sops';
-import { textsInList, type Failure, type PatchedMachine } from './machine';
+import { Problem } from '../problem';
+import { textsInList, type PatchedMachine } from './machine';
 
 /** A DNS cache that runs on each node listens on such an address. */
 const LINK_LOCAL = ['169.254.0.0/16', 'fe80::/10'];
@@ -9,52 +10,51 @@ const LINK_LOCAL = ['169.254.0.0/16', 'fe80::/10'];
 const OF_DEFAULTS = ['10.96.0.10', '10.43.0.10'];
 
 /** The kubelet gives pods a DNS address outside the service subnet, so it cannot be that of CoreDNS. */
-export function foreignDnsAddress({ config, setting, placeOf }: PatchedMachine): Failure[] {
+export function foreignDnsAddress({ config, setting, placeOf }: PatchedMachine): Problem[] {
   const given = [
     textsInList([setting('machine.kubelet.extraArgs.cluster-dns')].flat()).flatMap((list) => list.split(',')),
     textsInList(setting('machine.kubelet.extraConfig.clusterDNS')),
     textsInList(setting('machine.kubelet.clusterDNS')),
   ].find((list) => list.length > 0);
   const subnets = textsInList(setting('cluster.network.serviceSubnets') ?? ['10.96.0.0/12']).filter(isSubnet);
-  const outside = (given ?? []).filter((address) => isIP(address) !== 0 && !isIn([...subnets, ...LINK_LOCAL], address));
+  const outside = (given ?? []).filter(
+    (address) => isIP(address) !== 0 && !isInSubnets([...subnets, ...LINK_LOCAL], address),
+  );
   const [first] = outside;
   if (first === undefined || subnets.length === 0) return [];
   const isCertain = given?.every(
-    (address) => outside.includes(address) && OF_DEFAULTS.includes(address) && !isIn([config.cluster.subnet], address),
+    (address) =>
+      outside.includes(address) && OF_DEFAULTS.includes(address) && !isInSubnets([config.cluster.subnet], address),
   );
   const [found, services] = [withoutDecrypted(outside.join(', ')), withoutDecrypted(subnets.join(', '))];
   return [
-    {
-      certain: isCertain ? 'always' : 'never',
-      at: placeOf(first, 'machine.kubelet'),
-      expected: `a DNS address in ${services}`,
+    new Problem(
+      placeOf(first, 'machine.kubelet'),
+      `a DNS address in ${services}`,
       found,
-      message: (nodes) =>
+      (nodes) =>
         `Pods on ${nodes} ${isCertain ? 'would resolve no names' : 'may not resolve the names of Services'}, because their DNS address ${found} is outside the service subnet ${services}.`,
-      remedy:
-        'Remove the address, and pods will use CoreDNS. Before the first build, you can change cluster.serviceSubnets instead.',
-    },
+      {
+        certain: isCertain ? 'always' : 'never',
+        remedy:
+          'Remove the address, and pods will use CoreDNS. Before the first build, you can change cluster.serviceSubnets instead.',
+      },
+    ),
   ];
 }
 
 /** Talos silently skips a name server that is not an IP address. */
-export function wrongNameServers({ setting, placeOf }: PatchedMachine): Failure[] {
+export function wrongNameServers({ setting, placeOf }: PatchedMachine): Problem[] {
   const wrong = textsInList(setting('machine.network.nameservers')).filter((address) => isIP(address) === 0);
-  return wrong.map((address) => ({
-    certain: 'never',
-    at: placeOf(address, 'machine.network.nameservers'),
-    expected: 'an IP address',
-    found: withoutDecrypted(address),
-    message: (nodes) =>
-      `Talos ignores the name server ${withoutDecrypted(address)} on ${nodes}, because it is not an IP address.`,
-    remedy: 'Correct it.',
-  }));
-}
-
-function isSubnet(text: string): boolean {
-  return isIP(/^(.*)\/\d+$/.exec(text)?.[1] ?? '') !== 0;
-}
-
-function isIn(subnets: string[], address: string): boolean {
-  return subnets.some((subnet) => networkContains(parseNetwork(subnet), address));
+  return wrong.map(
+    (address) =>
+      new Problem(
+        placeOf(address, 'machine.network.nameservers'),
+        'an IP address',
+        withoutDecrypted(address),
+        (nodes) =>
+          `Talos ignores the name server ${withoutDecrypted(address)} on ${nodes}, because it is not an IP address.`,
+        { remedy: 'Correct it.' },
+      ),
+  );
 }

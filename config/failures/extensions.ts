@@ -1,9 +1,10 @@
 import semver from 'semver';
-import { hasNvidia } from '../nodes/conditions';
+import { hasNvidia, presentName } from '../nodes/conditions';
 import { isPrivateExtension } from '../nodes/images';
 import { listOf, mapping } from '../reading/values';
-import { variantExtensions } from '../nodes/variants';
-import type { Failure, PatchedMachine } from './machine';
+import { hasGpuDevice, variantExtensions } from '../nodes/variants';
+import { Problem, type Certainty } from '../problem';
+import type { PatchedMachine } from './machine';
 
 /** Official extensions whose service, of the same name, waits for an ExtensionServiceConfig. */
 const CONFIGURED = 'bird2 cloudflared lldpd nebula netbird newt nut-client tailscale zerotier'.split(' ');
@@ -22,20 +23,20 @@ const AGENTS = new Map([
 
 const OTHER_VARIANT = 'Use a variant without this extension there.';
 
-type Wait = [certain: Failure['certain'], forWhat: string, remedy: string];
+type Wait = [certain: Certainty, forWhat: string, remedy: string];
 
 /** Talos does not finish its boot while a service waits, and reboots after 70 minutes. */
-export function waitingExtensions(machine: PatchedMachine): Failure[] {
+export function waitingExtensions(machine: PatchedMachine): Problem[] {
   const { config, node } = machine;
   const official = variantExtensions(config, node.variant).filter((name) => !isPrivateExtension(name));
-  return official.flatMap((extension): Failure[] => {
+  return official.flatMap((extension): Problem[] => {
     const name = extension.replace('siderolabs/', '');
     const wait = [forSettings, forFile, forHypervisor, forNvidia].map((find) => find(name, machine)).find(Boolean);
     if (!wait) return [];
     const [certain, expected, remedy] = wait;
     const message = (nodes: string): string =>
       `Talos would never finish its boot on ${nodes}, because the extension ${name} waits for ${expected}.`;
-    return [{ certain, at: ['talos', 'extensions'], expected, found: `only the extension ${name}`, message, remedy }];
+    return [new Problem(['talos', 'extensions'], expected, `only the extension ${name}`, message, { certain, remedy })];
   });
 }
 
@@ -68,9 +69,10 @@ function forHypervisor(name: string, { config, node }: PatchedMachine): Wait | u
 function forNvidia(name: string, { config, node, setting }: PatchedMachine): Wait | undefined {
   if (!/^nvidia-(container-toolkit|fabric-?manager)/.test(name)) return undefined;
   // A machine with its own UUID existed before the stack file, and can have a device that the file does not describe.
-  const certain = config.nodes[node.name]?.uuid === undefined ? 'always' : 'on a new disk';
-  if (!node.metal && node.pci.length === 0) return [certain, 'a GPU, and none is passed through', OTHER_VARIANT];
-  const extensions = variantExtensions(config, node.variant);
+  const written = config.nodes[node.name];
+  const certain = written?.uuid === undefined ? 'always' : 'on a new disk';
+  if (written && !hasGpuDevice(written)) return [certain, 'a GPU, and none is passed through', OTHER_VARIANT];
+  const extensions = variantExtensions(config, node.variant).map(presentName);
   if (!hasNvidia(extensions) && !extensions.some(isPrivateExtension))
     return [certain, "NVIDIA's driver, which the variant lacks", 'Add the extension with its kernel modules.'];
   const modules = listOf(setting('machine.kernel.modules')).map((module) => String(mapping(module)['name']));

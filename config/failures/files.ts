@@ -3,7 +3,8 @@ import { CONTAINERD_FILE } from '@prox-ops/operations/talosForm/places';
 import semver from 'semver';
 import { withoutDecrypted } from '../reading/sops';
 import { listOf, mapping } from '../reading/values';
-import type { Failure, PatchedMachine } from './machine';
+import { Problem, type Certainty } from '../problem';
+import type { PatchedMachine } from './machine';
 
 const MANIFESTS = '/etc/kubernetes/manifests';
 const DIRECTORIES = ['/var/lib', '/var/log', '/etc/ssl/certs', '/etc/cri/conf.d', MANIFESTS];
@@ -17,12 +18,12 @@ interface File {
   op: string;
   path: string;
 }
-type Refusal = [certain: Failure['certain'], why: string, remedy: string];
+type Refusal = [certain: Certainty, why: string, remedy: string];
 
 const TWICE: Refusal = ['always', 'and Talos accepts only one entry for it', 'Join the contents in one entry.'];
 
 /** The entries of `machine.files` at which Talos' boot task `writeUserFiles` fails. */
-export function* refusedFiles(machine: PatchedMachine): Generator<Failure> {
+export function* refusedFiles(machine: PatchedMachine): Generator<Problem> {
   const files = listOf(machine.setting('machine.files'))
     .map(mapping)
     .map(({ op, path }) => ({ op: op ?? '', path: path ?? '' }))
@@ -36,7 +37,7 @@ export function* refusedFiles(machine: PatchedMachine): Generator<Failure> {
     const message = (nodes: string): string =>
       `Talos ${certain === 'never' ? 'may' : 'would'} not boot on ${nodes}, because machine.files has ${found}, ${why}.`;
     const at = machine.placeOf(file.path, 'machine.files');
-    yield { certain, at, expected: 'a file that Talos can write', found, message, remedy };
+    yield new Problem(at, 'a file that Talos can write', found, message, { certain, remedy });
   }
 }
 

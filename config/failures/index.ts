@@ -1,18 +1,19 @@
-import { named } from '@prox-ops/operations/runtime/words';
 import { ciliumValues } from '../addOns/ciliumRelease';
-import { Problem } from '../problem';
+import { grouped, type Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { masqueradingRule } from './ciliumMasquerading';
-import { advisedCiliumValues } from './ciliumValues';
+import { ciliumDisagreements, faultyCiliumRelease } from './ciliumValues';
 import { disksByName } from './diskNames';
 import { foreignDnsAddress, wrongNameServers } from './dnsAddress';
 import { waitingExtensions } from './extensions';
 import { refusedFiles } from './files';
+import { closedPorts } from './firewall';
+import { foreignAddresses } from './foreignAddress';
 import { twoInstallDisks } from './installDisk';
 import { ipvsWithoutModules } from './ipvs';
 import { missingOptions, pinnedImages, quotedKubeletSettings } from './kubernetesOptions';
-import { refusedKubeletLabels, refusedLabels } from './labels';
-import { patchedMachines, type Failure } from './machine';
+import { refusedKubeletLabels, refusedLabels, takenRegion } from './labels';
+import { patchedMachines, type PatchedMachine } from './machine';
 import { nicsOfAddOnsRule } from './nicNames';
 import { unreadableDocuments, untestedTalos } from './newDocuments';
 import { collidingFlags } from './newFlags';
@@ -22,13 +23,8 @@ import { refusedTaints } from './taints';
 import { searchDomainOfDhcp } from './searchDomain';
 import { placeholderRule, type IsMeant } from './templates';
 
-/** A failure, with all nodes that have it. */
-export interface NodesFailure extends Failure {
-  nodes: string[];
-}
-
 /**
- * What fails on the machines. These are no rules of the stack file, because those also stop `health`, `backup` and
+ * What `talosctl validate` accepts, and what then fails on the machines. These are no rules of the stack file, because those also stop `health`, `backup` and
  * `rollback`. @param directory of the stack file. @param cilium the settings of the running Cilium, if they are known.
  * @param running Kubernetes of the nodes that have joined. @param isMeant undefined if it is unknown what the nodes run.
  */
@@ -38,11 +34,11 @@ export function failuresOf(
   cilium?: object,
   running: Record<string, string> = {},
   isMeant?: IsMeant,
-): NodesFailure[] {
+): Problem[] {
   const machines = patchedMachines(config);
   // The file only describes the first Cilium.
   const values = cilium ? undefined : ciliumValues(config, directory);
-  const rules = [
+  const rules: ((machine: PatchedMachine, all: PatchedMachine[]) => Iterable<Problem>)[] = [
     refusedFiles,
     waitingExtensions,
     missingOptions,
@@ -66,20 +62,12 @@ export function failuresOf(
     wrongNameServers,
     addressAboveNic,
     lowerAddress,
-    () => (values ? advisedCiliumValues(config, values) : []),
+    foreignAddresses,
+    closedPorts,
+    takenRegion,
+    (machine) => (values ? [...faultyCiliumRelease(machine), ...ciliumDisagreements(values, machine, machines)] : []),
   ];
-  const all = new Map<string, NodesFailure>();
-  for (const machine of machines)
-    for (const failure of rules.flatMap((rule) => [...rule(machine)])) {
-      // Several nodes may have the same patch in their own lists. The place is then that of the first.
-      const at = failure.at[0] === 'nodes' ? 'nodes' : failure.at;
-      const key = JSON.stringify({ ...failure, at, message: failure.message('') });
-      const first = all.get(key) ?? { ...failure, nodes: [] };
-      all.set(key, { ...first, nodes: [...new Set([...first.nodes, machine.node.name])] });
-    }
-  return [...all.values()];
-}
-
-export function problemOf({ at, expected, found, message, remedy, nodes }: NodesFailure): Problem {
-  return new Problem(at, expected, found, `${message(named(nodes))} ${remedy}`);
+  const ofMachine = (machine: PatchedMachine): Problem[] =>
+    rules.flatMap((rule) => [...rule(machine, machines)]).map((problem) => problem.about([machine.node.name]));
+  return grouped(machines.flatMap(ofMachine));
 }

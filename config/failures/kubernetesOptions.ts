@@ -7,7 +7,8 @@ import {
 } from '@prox-ops/operations/preflight/rules/versions/kubernetesOptions';
 import { withoutDecrypted } from '../reading/sops';
 import { mapping } from '../reading/values';
-import { textsInList, type Failure, type PatchedMachine } from './machine';
+import { Problem } from '../problem';
+import { textsInList, type PatchedMachine } from './machine';
 
 /** Each component, its section of the machine configuration, and the setting that turns it off. */
 const COMPONENTS: [name: string, section: string, disabled?: string][] = [
@@ -19,40 +20,41 @@ const COMPONENTS: [name: string, section: string, disabled?: string][] = [
 ];
 
 /** Flags, feature gates, admission plugins and APIs with which a component of the node does not start. */
-export function missingOptions(machine: PatchedMachine): Failure[] {
+export function missingOptions(machine: PatchedMachine): Problem[] {
   return componentsOf(machine).flatMap(([name, section]) => ofComponent(name, section, machine));
 }
 
 /** Talos converts the kubelet's settings only on the node, and makes no number of a text. */
-export function quotedKubeletSettings({ setting, placeOf }: PatchedMachine): Failure[] {
+export function quotedKubeletSettings({ setting, placeOf }: PatchedMachine): Problem[] {
   const fields = Object.entries(mapping(setting('machine.kubelet.extraConfig')));
   return fields
     .filter(([field, value]) => typeof value === 'string' && refusesText(field))
-    .map(([field]) => ({
-      certain: 'always',
-      at: placeOf(`"${field}"`, 'machine.kubelet.extraConfig'),
-      expected: `a number, true or false for ${field}`,
-      found: 'text',
-      message: (nodes) => `The kubelet would not start on ${nodes}, because its setting ${field} is text.`,
-      remedy: 'Write a number, true or false, without quotes.',
-    }));
+    .map(
+      ([field]) =>
+        new Problem(
+          placeOf(`"${field}"`, 'machine.kubelet.extraConfig'),
+          `a number, true or false for ${field}`,
+          'text',
+          (nodes) => `The kubelet would not start on ${nodes}, because its setting ${field} is text.`,
+          { certain: 'always', remedy: 'Write a number, true or false, without quotes.' },
+        ),
+    );
 }
 
 /** Components that a patch keeps at another version than that of the release. */
-export function* pinnedImages(machine: PatchedMachine): Generator<Failure> {
+export function* pinnedImages(machine: PatchedMachine): Generator<Problem> {
   const { kubernetes } = machine.node.release;
   for (const [name, section] of componentsOf(machine)) {
     const version = versionOf(section, machine);
     if (version === undefined || version === kubernetes.split('-')[0]) continue;
-    yield {
-      certain: 'never',
-      at: machine.placeOf(version, `${section}.image`),
-      expected: `an image of ${name} ${kubernetes}`,
-      found: version,
-      message: (nodes) =>
+    yield new Problem(
+      machine.placeOf(version, `${section}.image`),
+      `an image of ${name} ${kubernetes}`,
+      version,
+      (nodes) =>
         `${name} would run ${version} on ${nodes}, although the release has ${kubernetes}, because a patch sets ${section}.image.`,
-      remedy: 'Remove the image from the patch, so that it follows the release.',
-    };
+      { remedy: 'Remove the image from the patch, so that it follows the release.' },
+    );
   }
 }
 
@@ -66,27 +68,26 @@ function versionOf(section: string, { setting }: PatchedMachine): string | undef
   return /:(v1\.\d+\.\d+)/.exec(String(setting(`${section}.image`)))?.[1];
 }
 
-function ofComponent(name: string, section: string, machine: PatchedMachine): Failure[] {
+function ofComponent(name: string, section: string, machine: PatchedMachine): Problem[] {
   const flags = flagsOf(section, machine);
   if (flags.size === 0) return [];
   const release = versionOf(section, machine) ?? machine.node.release.kubernetes;
   const [, minor = 0, patch = 0] = release.split(/[.-]/).map(Number);
   const listed = listedPatch(minor);
-  const refused = refusedOptions({ name, flags }, minor).map((option): Failure => {
+  const refused = refusedOptions({ name, flags }, minor).map((option): Problem => {
     const isCertain = isCertainlyRefused(option, patch > (listed ?? 0));
     const found = optionText({ ...option, name: withoutDecrypted(option.name) });
     const [why, remedy] = explained(option, found);
     // A control plane configures the kube-proxy of every node.
     const where = (nodes: string): string => (name === 'kube-proxy' ? 'any node' : nodes);
-    return {
-      certain: isCertain ? 'always' : 'never',
-      at: machine.placeOf(option.name, section),
-      expected: `settings that ${name} ${release} has`,
+    return new Problem(
+      machine.placeOf(option.name, section),
+      `settings that ${name} ${release} has`,
       found,
-      message: (nodes) =>
+      (nodes) =>
         `${name} ${release} would ${isCertain ? '' : 'probably '}not start on ${where(nodes)}, because ${why}.`,
-      remedy,
-    };
+      { certain: isCertain ? 'always' : 'never', remedy },
+    );
   });
   return listed === undefined ? [...refused, unchecked(name, release, machine.placeOf('extra', section))] : refused;
 }
@@ -121,14 +122,13 @@ export function pairsIn(flag = ''): Map<string, string> {
   return new Map(pairs.map(([key = '', value = '']) => [key, value]));
 }
 
-function unchecked(name: string, release: string, at: PropertyKey[]): Failure {
-  return {
-    certain: 'never',
+function unchecked(name: string, release: string, at: PropertyKey[]): Problem {
+  return new Problem(
     at,
-    expected: `a release of ${name} whose flags prox-ops knows`,
-    found: release,
-    message: (nodes) =>
+    `a release of ${name} whose flags prox-ops knows`,
+    release,
+    (nodes) =>
       `The flags and feature gates of ${name} on ${nodes} were not fully checked, because prox-ops has no list for ${release}.`,
-    remedy: 'Compare them with the changelog of Kubernetes.',
-  };
+    { remedy: 'Compare them with the changelog of Kubernetes.' },
+  );
 }

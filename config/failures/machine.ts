@@ -1,6 +1,8 @@
+import { isIP } from 'node:net';
 import { inOlderForm } from '@prox-ops/operations/talosForm/olderForm';
 import { tracedLayers } from '../machines/machinePatches';
 import { patchForRole } from '../machines/newDocuments';
+import { linkAddressesIn } from '../machines/nics';
 import { patchPaths } from '../reading/expand';
 import { mergedDocuments } from '../reading/merged';
 import { planCluster, type NodePlan } from '../plan';
@@ -12,28 +14,12 @@ export interface PatchedMachine {
   config: StackConfig;
   node: NodePlan;
   documents: Mapping[];
+  /** Those that the stack file and the patches give to its links. */
+  addresses: string[];
   /** A value of the v1alpha1 document, like `machine.files`. */
   setting: (path: string) => unknown;
   /** The place in the stack file of the last patch that has this text, in this setting if one is given. */
   placeOf: (text: string, path?: string) => PropertyKey[];
-}
-
-/** Something that `talosctl validate` accepts, and that fails on the machine. */
-export interface Failure {
-  /** When it is certain to fail. Otherwise it is a warning, because a cluster that works can have it. */
-  certain:
-    | 'always'
-    | 'unless it has booted'
-    | 'on a new disk'
-    | 'possibly on a new disk'
-    | 'possibly in a new cluster'
-    | 'never';
-  at: PropertyKey[];
-  expected: string;
-  found: string;
-  /** The consequence for these nodes, and its cause. */
-  message: (nodes: string) => string;
-  remedy: string;
 }
 
 /** The defaults of `talosctl gen config` that a rule reads. */
@@ -53,8 +39,15 @@ export function patchedMachines(config: StackConfig): PatchedMachine[] {
       const ofKey = path === 'machine.kubelet' ? ['talos', 'kubelet', 'extraArgs'] : ['talos', 'patches'];
       return paths.get(layers.findLast(has)?.written ?? {}) ?? ofKey;
     };
-    return { config, node, documents, placeOf, setting: (path) => valueAt(documents[0], path.split('.')) };
+    const addresses = addressesOf(node, documents);
+    return { config, node, documents, addresses, placeOf, setting: (path) => valueAt(documents[0], path.split('.')) };
   });
+}
+
+function addressesOf(node: NodePlan, documents: Mapping[]): string[] {
+  const ofNics = node.nics.flatMap(({ address, ipv6 }) => [address ?? [], ipv6 ?? []].flat());
+  const patched = linkAddressesIn(documents).map(({ address }) => address);
+  return [node.address, ...ofNics.map((cidr) => cidr.replace(/\/.*/, '')), ...patched].filter((one) => isIP(one) !== 0);
 }
 
 /** The texts in a list. A secret that is still encrypted is not one. */

@@ -4,13 +4,14 @@ import { formOf } from '@prox-ops/operations/talosForm/olderForm';
 import { isDescribed, meantName, routeOf } from '../machines/aroundRenderer';
 import type { Mapping } from '../reading/values';
 import { isTestedTalos, TESTED_TALOS } from '../releases/versions';
-import type { Failure, PatchedMachine } from './machine';
+import { Problem } from '../problem';
+import type { PatchedMachine } from './machine';
 
 /** Without these whole documents, a node lacks its data, or cannot read the Secrets in etcd. No new field is essential. */
 const ESSENTIAL = /^(KubeEtcdEncryptionConfig|VolumeConfig|LVM|RAIDArray)/;
 
 /** What talosctl cannot check, because it does not know it. */
-export function* unreadableDocuments({ node, documents, placeOf }: PatchedMachine): Generator<Failure> {
+export function* unreadableDocuments({ node, documents, placeOf }: PatchedMachine): Generator<Problem> {
   const { talos } = node.release;
   for (const document of documents)
     for (const part of newParts(document)) {
@@ -22,58 +23,61 @@ export function* unreadableDocuments({ node, documents, placeOf }: PatchedMachin
     }
 }
 
-function leftOut(found: string, talos: string, at: PropertyKey[]): Failure {
-  return {
-    certain: ESSENTIAL.test(found) ? 'always' : 'never',
+function leftOut(found: string, talos: string, at: PropertyKey[]): Problem {
+  return new Problem(
     at,
-    expected: `a setting that Talos ${talos} reads`,
+    `a setting that Talos ${talos} reads`,
     found,
-    message: (nodes) =>
+    (nodes) =>
       ESSENTIAL.test(found)
         ? `${nodes} would lack the data that ${found} describes, because Talos ${talos} cannot read it.`
         : `${found} has no effect on ${nodes} before Talos v1.14, because ${talos} cannot read it.`,
-    remedy: 'Use Talos v1.14 or newer, or remove it.',
-  };
+    { certain: ESSENTIAL.test(found) ? 'always' : 'never', remedy: 'Use Talos v1.14 or newer, or remove it.' },
+  );
 }
 
-function* unchecked(part: NewPart, document: Mapping, at: PropertyKey[]): Generator<Failure> {
+function* unchecked(part: NewPart, document: Mapping, at: PropertyKey[]): Generator<Problem> {
   const [found, meant] = [describePart(part, document), meantName(part)];
   if (meant === undefined && (isDescribed(part) || part.word === '')) return;
-  yield {
-    certain: meant === undefined ? 'possibly in a new cluster' : 'never',
+  yield new Problem(
     at,
-    expected: meant ?? 'a setting that prox-ops knows',
+    meant ?? 'a setting that prox-ops knows',
     found,
-    message: (nodes) => `Talos may refuse the configuration of ${nodes}, because prox-ops does not know ${found}.`,
-    remedy:
-      meant === undefined
-        ? 'It reaches the nodes as it is. Check its spelling: only a running node can validate it.'
-        : `Did you mean ${meant}?`,
-  };
+    (nodes) => `Talos may refuse the configuration of ${nodes}, because prox-ops does not know ${found}.`,
+    {
+      certain: meant === undefined ? 'possibly in a new cluster' : 'never',
+      remedy:
+        meant === undefined
+          ? 'It reaches the nodes as it is. Check its spelling: only a running node can validate it.'
+          : `Did you mean ${meant}?`,
+    },
+  );
 }
 
 /** Of a kind of Talos 1.14. Those with an older form are no longer in the document. */
-function unknownFields(document: Mapping, at: PropertyKey[]): Failure[] {
+function unknownFields(document: Mapping, at: PropertyKey[]): Problem[] {
   const isKnown = (name: string): boolean => rowsOf(name).length + rowsBelow(name).length > 0;
   const fields = Object.keys(document).filter((field) => !/^(apiVersion|kind|name)$/.test(field));
   const known = formOf(document)?.knows?.split(' ') ?? [];
   return fields
     .filter((field) => !known.includes(field) && !isKnown(`${String(document['kind'])}.${field}`))
-    .map((field) => ({
-      certain: 'never',
-      at,
-      expected: `a field of ${nameOf(document)}`,
-      found: field,
-      message: (nodes) =>
-        `Talos may refuse the configuration of ${nodes}, because prox-ops knows of no field ${field} in ${nameOf(document)}.`,
-      remedy: 'Check its spelling.',
-    }));
+    .map(
+      (field) =>
+        new Problem(
+          at,
+          `a field of ${nameOf(document)}`,
+          field,
+          (nodes) =>
+            `Talos may refuse the configuration of ${nodes}, because prox-ops knows of no field ${field} in ${nameOf(document)}.`,
+          { remedy: 'Check its spelling.' },
+        ),
+    );
 }
 
-export function untestedTalos({ node: { release } }: PatchedMachine): Failure[] {
+export function untestedTalos({ node: { release } }: PatchedMachine): Problem[] {
   if (isTestedTalos(release.talos)) return [];
   const message = (nodes: string): string =>
     `Talos ${release.talos} may not work on ${nodes}, because prox-ops is tested only up to v${TESTED_TALOS}.`;
   const remedy = 'Look for an update of prox-ops, and keep a backup.';
-  return [{ certain: 'never', at: ['releases'], expected: 'a tested Talos', found: release.talos, message, remedy }];
+  return [new Problem(['releases'], 'a tested Talos', release.talos, message, { remedy })];
 }

@@ -1,22 +1,23 @@
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { hasFamily } from '@prox-ops/operations/talosForm/places';
 import { mapping } from '../reading/values';
-import type { Failure, PatchedMachine } from './machine';
+import { Problem } from '../problem';
+import type { PatchedMachine } from './machine';
 
 const MASK = 'node-cidr-mask-size';
 
 /** Flags of the control plane that worked up to Talos 1.13, and collide with those that Talos 1.14 sets. */
-export function* collidingFlags({ node, documents, setting, placeOf }: PatchedMachine): Generator<Failure> {
+export function* collidingFlags({ node, documents, setting, placeOf }: PatchedMachine): Generator<Problem> {
   const { talos } = node.release;
   if (node.role !== 'controlplane' || !readsNewForm(talos)) return;
-  const failure = (section: string, flag: string, component: string, why: string, remedy: string): Failure => ({
-    certain: 'always',
-    at: placeOf(`"${flag}"`, section),
-    expected: `flags that ${component} can have with Talos ${talos}`,
-    found: `flag --${flag}`,
-    message: (nodes) => `${component} would not start on ${nodes} with Talos ${talos}, because ${why}.`,
-    remedy,
-  });
+  const failure = (section: string, flag: string, component: string, why: string, remedy: string): Problem =>
+    new Problem(
+      placeOf(`"${flag}"`, section),
+      `flags that ${component} can have with Talos ${talos}`,
+      `flag --${flag}`,
+      (nodes) => `${component} would not start on ${nodes} with Talos ${talos}, because ${why}.`,
+      { certain: 'always', remedy },
+    );
 
   const hasAuthentication = documents.some(({ kind }) => /^Kube(APIServer|Authentication)Config$/.test(String(kind)));
   const denied = {

@@ -4,7 +4,8 @@ import { withoutDecrypted } from '../reading/sops';
 import { valueAt, type Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
 import { NAME_BY_SLOT, presentNics } from '../values/nicNames';
-import { textsInList, type Failure, type PatchedMachine } from './machine';
+import { Problem } from '../problem';
+import { textsInList, type PatchedMachine } from './machine';
 
 /** The values of Cilium's chart that name NICs. */
 const CILIUM_KEYS = [
@@ -32,7 +33,7 @@ export function nicsOfAddOnsRule(
   directory: string,
   cilium: Mapping | undefined,
   isBuilt: boolean,
-): (machine: PatchedMachine) => Failure[] {
+): (machine: PatchedMachine) => Problem[] {
   const choices = [...inCiliumValues(cilium, ['cilium', 'values']), ...(isBuilt ? [] : inBootstrap(config, directory))];
   return ({ node }) =>
     choices
@@ -44,14 +45,13 @@ export function nicsOfAddOnsRule(
           plannedNics(config, node),
           `talos.kernelArgs.${node.variant}`,
         );
-        return {
-          certain: 'never',
+        return new Problem(
           at,
-          expected: 'the name of a NIC that a new VM has',
+          'the name of a NIC that a new VM has',
           found,
-          message: (nodes) => `${where} finds no NIC on ${nodes}, because it names ${found}, but ${fact}.`,
-          remedy: `${remedy}, or correct the name.`,
-        };
+          (nodes) => `${where} finds no NIC on ${nodes}, because it names ${found}, but ${fact}.`,
+          { remedy: `${remedy}, or correct the name.` },
+        );
       });
 }
 

@@ -1,7 +1,8 @@
 import { named } from '@prox-ops/operations/runtime/words';
 import { withoutDecrypted } from '../reading/sops';
 import { flagsOf, pairsIn } from './kubernetesOptions';
-import type { Failure, PatchedMachine } from './machine';
+import { Problem } from '../problem';
+import type { PatchedMachine } from './machine';
 
 const SECTION = 'cluster.apiServer';
 
@@ -20,21 +21,21 @@ const [ON, OFF] = [/^(1|t|T|true|True|TRUE|)$/, /^(0|f|F|false|False|FALSE)$/];
  * Checks the value of runtime-config for each release that will run with it. A rollout changes the settings before the release.
  * @param running Kubernetes of the nodes that have joined, by their names.
  */
-export function runtimeConfigRule(running: Record<string, string>): (machine: PatchedMachine) => Failure[] {
+export function runtimeConfigRule(running: Record<string, string>): (machine: PatchedMachine) => Problem[] {
   return (machine) => {
     const { node, placeOf } = machine;
     if (node.role !== 'controlplane') return [];
     const flags = flagsOf(SECTION, machine);
     const [gates, apis] = [pairsIn(flags.get('feature-gates')), pairsIn(flags.get('runtime-config'))];
     const releases = [...new Set([running[node.name] ?? node.release.kubernetes, node.release.kubernetes])];
-    const failure = (expected: string, found: string, why: string, remedy: string): Failure => ({
-      certain: 'always',
-      at: placeOf(flags.has('runtime-config') ? 'runtime-config' : 'feature-gates', SECTION),
-      expected,
-      found,
-      message: (nodes) => `The API server on ${nodes} would never get ready, because ${why}.`,
-      remedy,
-    });
+    const failure = (expected: string, found: string, why: string, remedy: string): Problem =>
+      new Problem(
+        placeOf(flags.has('runtime-config') ? 'runtime-config' : 'feature-gates', SECTION),
+        expected,
+        found,
+        (nodes) => `The API server on ${nodes} would never get ready, because ${why}.`,
+        { certain: 'always', remedy },
+      );
     const invalid = [...apis].flatMap(([api, value]) => (isTruthValue(api, value) ? [] : withoutDecrypted(api)));
     if (invalid.length > 0) {
       const why = `runtime-config sets ${named(invalid)} to neither true nor false`;

@@ -3,14 +3,15 @@ import semver from 'semver';
 import { withoutDecrypted } from '../reading/sops';
 import { listOf, mapping } from '../reading/values';
 import { flagsOf } from './kubernetesOptions';
-import type { Failure, PatchedMachine } from './machine';
+import { Problem } from '../problem';
+import type { PatchedMachine } from './machine';
 
 /**
  * Kubernetes lets a worker choose its taints only when it registers. Before 1.14, Talos adds those of `machine.nodeTaints`
  * afterwards, which is refused. The node's labels are in the same request, so it gets none of them either. From 1.14 on, Talos
  * registers with these taints, and only one that is added later fails.
  */
-export function refusedTaints(machine: PatchedMachine): Failure[] {
+export function refusedTaints(machine: PatchedMachine): Problem[] {
   const { node, setting, placeOf } = machine;
   if (node.role !== 'worker') return [];
   const registered = registeredTaints(machine);
@@ -19,17 +20,19 @@ export function refusedTaints(machine: PatchedMachine): Failure[] {
   const found = named(keys.map(withoutDecrypted));
   const talosRegistersTaints = semver.minor(node.release.talos) >= 14;
   return [
-    {
-      // 'never' makes it a warning: the node may have registered with the taint.
-      certain: talosRegistersTaints ? 'never' : 'unless it has booted',
-      at: placeOf(JSON.stringify(keys[0]), 'machine.nodeTaints'),
-      expected: "a worker's taints in nodes.NAME.taints",
+    new Problem(
+      placeOf(JSON.stringify(keys[0]), 'machine.nodeTaints'),
+      "a worker's taints in nodes.NAME.taints",
       found,
-      message: (nodes) =>
+      (nodes) =>
         `A patch cannot give the taint ${found} to ${nodes}${talosRegistersTaints ? ' after the first start' : ''}, because Kubernetes ` +
         'lets no worker change its own taints. While a taint is missing, the node gets no label from Talos either.',
-      remedy: 'Move it from the patch to roles.worker.taints or nodes.NAME.taints.',
-    },
+      {
+        // 'never' makes it a warning: the node may have registered with the taint.
+        certain: talosRegistersTaints ? 'never' : 'unless it has booted',
+        remedy: 'Move it from the patch to roles.worker.taints or nodes.NAME.taints.',
+      },
+    ),
   ];
 }
 

@@ -3,12 +3,13 @@ import { filledIn, variablesOf, type VariableValues } from '../machines/variable
 import { placeholderIn } from '../values/placeholders';
 import { adviceOn, nameOfKind, unfilledSettings, type UnfilledSetting } from '../patches/placeholders';
 import { withoutDecrypted } from '../reading/sops';
-import type { Failure, PatchedMachine } from './machine';
+import { Problem, type Certainty } from '../problem';
+import type { PatchedMachine } from './machine';
 
 /** Whether a node may have this text as its secret. It must keep one that it runs, because its disk may be encrypted with it. */
 export type IsMeant = (node: string, secret: UnfilledSetting) => boolean;
 
-type Verdict = Pick<Failure, 'certain' | 'message' | 'remedy'>;
+type Verdict = { certain: Certainty; message: (nodes: string) => string; remedy: string };
 
 const CHANGE_DISK_KEY =
   'Do not just replace it, because the volume would no longer open. Add the real passphrase in another slot and roll, ' +
@@ -17,18 +18,18 @@ const CHANGE_DISK_KEY =
 export const PLACEHOLDER_FOUND = 'a template or a variable';
 
 /** Settings that another tool would have filled in. @param isMeant undefined if it is unknown what the nodes run. */
-export function placeholderRule(isMeant: IsMeant | undefined): (machine: PatchedMachine) => Failure[] {
+export function placeholderRule(isMeant: IsMeant | undefined): (machine: PatchedMachine) => Problem[] {
   return ({ config, node, documents, placeOf }) =>
     unfilledSettings(documents)
       .filter(isWritten)
       .filter(({ text }) => !isEscaped(text, variablesOf(config.cluster, node)))
-      .map((one) => ({
+      .map((one) => {
         // A template without quotes is a key, which lacks the outer braces.
-        at: placeOf(JSON.stringify(one.text).replace(/^"\{(\{.*\})\}"$/, '$1')),
-        expected: `a value in ${withoutDecrypted(one.setting)}`,
-        found: PLACEHOLDER_FOUND,
-        ...(one.isSecret && one.isWhole ? ofSecret(one, isMeant?.(node.name, one)) : ofSetting(one)),
-      }));
+        const at = placeOf(JSON.stringify(one.text).replace(/^"\{(\{.*\})\}"$/, '$1'));
+        const { message, ...more } =
+          one.isSecret && one.isWhole ? ofSecret(one, isMeant?.(node.name, one)) : ofSetting(one);
+        return new Problem(at, `a value in ${withoutDecrypted(one.setting)}`, PLACEHOLDER_FOUND, message, more);
+      });
 }
 
 /** The older form repeats the first key of a KubeEtcdEncryptionConfig. */

@@ -64,6 +64,28 @@ export function reservedAddresses({ cluster, proxmox }: Pick<StackConfig, 'clust
 
 export const DRBD = 'siderolabs/drbd';
 
+/** The image factory accepts these former names of its extensions, and does not list them. */
+const PRESENT_NAMES = new Map(
+  Object.entries({
+    'amdgpu-firmware': 'amdgpu',
+    gasket: 'gasket-driver',
+    'i915-ucode': 'i915',
+    'nonfree-kmod-nvidia': 'nonfree-kmod-nvidia-lts',
+    'nvidia-container-toolkit': 'nvidia-container-toolkit-lts',
+    'nvidia-fabricmanager': 'nvidia-fabricmanager-lts',
+    'nvidia-open-gpu-kernel-modules': 'nvidia-open-gpu-kernel-modules-lts',
+    'talos-vmtoolsd': 'vmtoolsd-guest-agent',
+    'usb-modem': 'usb-modem-drivers',
+    'v4l-uvc': 'v4l-uvc-drivers',
+    'xe-guest-utilities': 'xen-guest-agent',
+  }).map(([former, present]) => [`siderolabs/${former}`, `siderolabs/${present}`]),
+);
+
+/** For rules. A schematic keeps the name as it was typed, so that its id stays. */
+export function presentName(extension: string): string {
+  return PRESENT_NAMES.get(extension) ?? extension;
+}
+
 const NVIDIA_MODULES = /^siderolabs\/(?:nonfree-kmod-nvidia|nvidia-open-gpu-kernel-modules)-(\w+)$/;
 /** Extensions with the drivers of Intel and AMD GPUs. Their firmware is all that a pod needs. */
 const OTHER_GPUS = /^siderolabs\/(i915|xe|amdgpu)/;
@@ -76,14 +98,21 @@ export function hasGpuDrivers(extensions: string[]): boolean {
   return hasNvidia(extensions) || extensions.some((name) => OTHER_GPUS.test(name));
 }
 
+/** The extensions whose drivers prox-ops sets up. Nodes may run with a former name next to another driver, and would reboot for its modules. */
+export function driversToSetUp(extensions: string[]): string[] {
+  return hasGpuDrivers(extensions) ? extensions : extensions.map(presentName);
+}
+
 /** What the image of a GPU node lacks: drivers of Intel, AMD or NVIDIA. */
 export function gpuProblem(extensions: string[]): Mismatch | undefined {
-  if (!hasGpuDrivers(extensions)) return { expected: 'drivers of a GPU (NVIDIA, i915, xe or amdgpu)', found: 'none' };
-  const find = (pattern: RegExp) => extensions.flatMap((name) => pattern.exec(name)?.[1] ?? [])[0];
-  const modules = find(NVIDIA_MODULES);
+  const drivers = driversToSetUp(extensions);
+  if (!hasGpuDrivers(drivers)) return { expected: 'drivers of a GPU (NVIDIA, i915, xe or amdgpu)', found: 'none' };
+  const find = (names: string[], pattern: RegExp): string | undefined =>
+    names.flatMap((name) => pattern.exec(name)?.[1] ?? [])[0];
+  const modules = find(drivers, NVIDIA_MODULES);
   if (modules === undefined) return undefined;
   // NVIDIA kernel modules need the container toolkit of the same branch (production, lts).
-  const toolkit = find(/^siderolabs\/nvidia-container-toolkit-(\w+)$/);
+  const toolkit = find(extensions.map(presentName), /^siderolabs\/nvidia-container-toolkit-(\w+)$/);
   if (toolkit === modules) return undefined;
   const name = 'siderolabs/nvidia-container-toolkit';
   return { expected: `${name}-${modules}`, found: toolkit === undefined ? 'none' : `${name}-${toolkit}` };

@@ -3,6 +3,11 @@ import { patchInOlderForm } from '../reading/translated';
 import { valueAt } from '../reading/values';
 import type { NodeConfig, StackConfig } from '../schema';
 
+/** Rook-Ceph refuses a region with the name of a zone or a node. @param taken the names of the hosts and the nodes. */
+export function freeRegion(wanted: string, taken: string[]): string {
+  return taken.includes(wanted) ? freeRegion(`${wanted}-region`, taken) : wanted;
+}
+
 /** The labels that `proxmox.region` gives a node, without those that one of its patches sets. */
 export function topologyLabels({ proxmox, talos }: StackConfig, node: NodeConfig): Record<string, string> {
   if (proxmox.region === undefined || node.metal) return {};

@@ -1,5 +1,5 @@
 import { stringify } from 'yaml';
-import { hasGpuDrivers, hasNvidia } from './conditions';
+import { driversToSetUp, hasGpuDrivers, hasNvidia } from './conditions';
 import { isPrivateExtension } from './images';
 import { sortedEntries } from '../reading/values';
 import type { NodeConfig, Slot, StackConfig, Variant } from '../schema';
@@ -34,14 +34,22 @@ export function schematicText(config: Talos, variant: Variant): string {
   });
 }
 
-/** The variant `standard` may have drivers for nodes that do not use them. */
+/** Whether a card can be in the machine: by a mapping, by an option that prox-ops does not manage, or because it is no VM. */
+export function hasGpuDevice({ pci, metal, unmanaged = [] }: Pick<NodeConfig, 'pci' | 'metal' | 'unmanaged'>): boolean {
+  return pci.length > 0 || metal !== undefined || unmanaged.some((option) => /^hostpci\d+$/.test(option));
+}
+
+/**
+ * Whether prox-ops sets the node up for its GPU, with a tag and kernel modules. The variant `standard` may have drivers for nodes
+ * that do not use them, and the patches of a node set up its unmanaged card.
+ */
 export function hasGpu(config: Talos, { variant, pci, metal }: Node): boolean {
   if (BUILT_IN_VARIANTS.includes(variant)) return variant === 'gpu';
-  return (pci.length > 0 || metal !== undefined) && hasGpuDrivers(variantExtensions(config, variant));
+  return hasGpuDevice({ pci, metal }) && hasGpuDrivers(variantExtensions(config, variant));
 }
 
 export function hasNvidiaGpu(config: Talos, node: Node): boolean {
-  return hasGpu(config, node) && hasNvidia(variantExtensions(config, node.variant));
+  return hasGpu(config, node) && hasNvidia(driversToSetUp(variantExtensions(config, node.variant)));
 }
 
 /**

@@ -3,7 +3,6 @@ import type * as cel from '@marcbachmann/cel-js';
 import type * as celValues from '@marcbachmann/cel-js/evaluator';
 import { keyOf, serialOf, usualOptions } from '@prox-ops/operations/clients/diskSlots';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
-import { named } from '@prox-ops/operations/runtime/words';
 import { nameOf } from '@prox-ops/operations/talosForm/newParts';
 import { patchesOf } from '../nodes/bootConfiguration';
 import { plannedDataDisks, hardwareOf, linkSelector } from '../nodes/placement';
@@ -39,9 +38,12 @@ export function selectorsWithoutMatch(config: StackConfig): Problem[] {
       at,
       `a selector that matches a disk, like ${working}`,
       selector,
-      `Talos would find no disk for the volume ${String(patch['name'])} on a new VM of ${named(missing.map(([name]) => name))}, ` +
-        'because none of its virtual disks matches the selector. ' +
-        `Select ${disk ? `the data disk by its link, here ${keyOf(disk)}` : 'the system disk'}: ${working}`,
+      (names) =>
+        `Talos would find no disk for the volume ${String(patch['name'])} on a new VM of ${names}, because none of its virtual disks matches the selector.`,
+      {
+        remedy: `Select ${disk ? `the data disk by its link, here ${keyOf(disk)}` : 'the system disk'}: ${working}`,
+        nodes: missing.map(([name]) => name),
+      },
     );
   });
 }
@@ -75,7 +77,13 @@ function disksOf(config: StackConfig, node: NodeConfig): VmDisk[] {
   ];
   const { disk: size } = hardwareOf(config, node);
   return [
-    { key: systemDiskSlot(vm), size, serial: '', ssd: vm.disks?.system?.ssd, isSystem: true },
+    {
+      key: systemDiskSlot(vm),
+      size,
+      serial: vm.disks?.system?.serial ?? '',
+      ssd: vm.disks?.system?.ssd,
+      isSystem: true,
+    },
     ...further.map(({ slot, size, usual }) => {
       const { serial = usual, ssd } = vm.disks?.[keyOf({ slot })] ?? {};
       return { key: keyOf({ slot }), size, serial, ssd, isSystem: false };

@@ -39,11 +39,12 @@ function repeatedIn(layers: PatchLayer[], node: NodePlan): Problem[] {
     const found = new Set(linksOf(patch).flatMap((link) => own.flatMap((nic) => conflicts(link, nic, aliases))));
     if (found.size === 0) return [];
     const what = new Intl.ListFormat('en-GB').format(found);
-    const text =
-      `The network of ${node.name} may not work, because this patch ${what}. prox-ops configures the NICs itself. ` +
+    const text = `The network of ${node.name} may not work, because this patch ${what}. prox-ops configures the NICs itself.`;
+    const remedy =
       "Remove that from the patch, and use the node's address and networks, cluster.gateway, cluster.vip or cluster.dhcp. " +
       'Or leave the NICs of all VMs to your patches, with cluster.configureNics: false.';
-    return [new Problem(at, 'settings that prox-ops does not write for a NIC', `a patch that ${what}`, text)];
+    const expected = 'settings that prox-ops does not write for a NIC';
+    return [new Problem(at, expected, 'a patch with such settings', text, { remedy, nodes: [node.name] })];
   });
 }
 

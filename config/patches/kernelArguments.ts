@@ -38,8 +38,12 @@ function absentName({ at, patch }: PatchWithNodes, vms: NodePlan[], config: Stac
   const name = [...(NAME_BY_SLOT.exec(JSON.stringify(patch)) ?? []), ...linkNamesIn(patch)].find(isAbsent);
   if (name === undefined || !vms[0]) return [];
   const [fact, remedy] = presentNics(name, plannedNics(config, vms[0]), key);
-  const text = `This patch names the NIC ${name}, but ${fact}. ${remedy}, or select the NIC by its MAC.`;
-  return [new Problem(at, 'the name of a NIC that a new VM has', name, text)];
+  const text = `This patch names the NIC ${name}, but ${fact}.`;
+  return [
+    new Problem(at, 'the name of a NIC that a new VM has', name, text, {
+      remedy: `${remedy}, or select the NIC by its MAC.`,
+    }),
+  ];
 }
 
 function linkNamesIn(patch: Patch): string[] {

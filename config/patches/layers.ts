@@ -1,6 +1,6 @@
 import { tracedLayers } from '../machines/machinePatches';
 import { installerImage, planCluster, type NodePlan } from '../plan';
-import type { Problem } from '../problem';
+import { grouped, type Problem } from '../problem';
 import { isDeletion, isMapping, valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';
 import { patchPaths } from '../reading/expand';
@@ -14,7 +14,7 @@ export interface PatchLayer {
 
 type Examination = (layers: PatchLayer[], node: NodePlan) => Iterable<Problem>;
 
-/** Examines the patches of each node, in the order in which Talos applies them. @returns each problem of a place once. */
+/** Examines the patches of each node, in the order in which Talos applies them. @returns the problems, grouped. */
 export function inLayers(config: StackConfig, examine: Examination): Problem[] {
   const paths = patchPaths(config);
   const found = planCluster(config).nodes.flatMap((node) => {
@@ -22,7 +22,7 @@ export function inLayers(config: StackConfig, examine: Examination): Problem[] {
     const layers = patches.map(({ patch, written }) => ({ patch, at: paths.get(written) }));
     return [...examine(layers, node)];
   });
-  return [...new Map(found.map((problem) => [`${problem.path} ${problem.message}`, problem])).values()];
+  return grouped(found);
 }
 
 /** The single values and the lists of a patch, with their paths. */

@@ -23,8 +23,9 @@ function* overwrittenIn(layers: PatchLayer[], node: NodePlan): Generator<Problem
         yield new Problem(
           [...at, ...setting],
           'a setting that a patch can change',
-          `one that prox-ops overwrites with ${patchJson(value)}`,
-          `This setting has no effect, because prox-ops overwrites it with ${patchJson(value)}. ${insteadOf(patch, setting, node)}`,
+          'one that prox-ops overwrites',
+          `This setting has no effect, because prox-ops overwrites it with ${patchJson(value)}.`,
+          { remedy: insteadOf(patch, setting, node) },
         );
     }
   }

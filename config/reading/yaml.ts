@@ -42,7 +42,6 @@ export function readYaml(text: string, lineCounter?: LineCounter): { document: D
       return undefined;
     },
     Scalar: (_, node, parents) => {
-      if (Buffer.isBuffer(node.value)) node.value = node.value.toString();
       if (!hasImpliedType(node)) return;
       const typed = node.source ?? '';
       const value = plainValue(typed);
@@ -95,12 +94,21 @@ const MOST_CHARACTERS = 64 * 2 ** 20;
 /** The values, with a copy for each alias. @throws Error for aliases and merge keys that cannot be resolved. */
 export function contentOf(document: Document): unknown {
   let size = 0;
-  const counted = (_: string, value: unknown): unknown => {
+  // JSON has already turned a Buffer into an object when it calls this.
+  function counted(this: Record<string, unknown>, key: string): unknown {
+    const value = withoutTag(this[key]);
     size += typeof value === 'string' ? value.length : 1;
     if (size > MOST_CHARACTERS) throw new RangeError('The aliases expand to too much data.');
     return value;
-  };
+  }
   return JSON.parse(JSON.stringify(document.toJS({ maxAliasCount: 1000 }), counted));
+}
+
+/** What the Go libraries of Pulumi, Talos and Helm make of `!!binary`, `!!set` and `!!omap`. */
+function withoutTag(value: unknown): unknown {
+  if (Buffer.isBuffer(value)) return value.toString();
+  if (value instanceof Set) return Object.fromEntries([...value].map((key) => [String(key), null]));
+  return value instanceof Map ? [...value].map(([key, inner]: unknown[]) => ({ [String(key)]: inner })) : value;
 }
 
 /** The values that Pulumi reads from a text. @throws Error if it is not YAML. */

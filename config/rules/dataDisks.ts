@@ -1,5 +1,4 @@
 import { parseBytes } from '@prox-ops/operations/runtime/values';
-import { named } from '@prox-ops/operations/runtime/words';
 import { GIB } from '@prox-ops/operations/runtime/sizes';
 import { hasSecureBoot } from '../nodes/images';
 import { receivedPatches, type Patch } from '../patches/receivers';
@@ -44,9 +43,10 @@ export function* volumesWithoutDisk(config: Part): Generator<Problem> {
       yield new Problem(
         at,
         `a dataDisk for the volume ${String(patch['name'])}`,
-        `none on ${names.join(', ')}: Talos cannot create the volume there, and pods would use the system disk`,
-        `Pods would write to the system disk of ${named(names)}, because there is no data disk for the ` +
-          `volume ${String(patch['name'])}. Set dataDisk, or apply the patch only to nodes that have one.`,
+        'none',
+        (nodes) =>
+          `Pods would write to the system disk of ${nodes}, because there is no data disk for the volume ${String(patch['name'])}.`,
+        { remedy: 'Set dataDisk, or apply the patch only to nodes that have one.', nodes: names },
       );
   }
 }

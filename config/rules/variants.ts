@@ -3,7 +3,7 @@ import { unknownKeys } from './issues';
 import { Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { variant as variantName } from '../shapes/scalars';
-import { BUILT_IN_VARIANTS, variantExtensions, hasGpu, variantsWithIds } from '../nodes/variants';
+import { BUILT_IN_VARIANTS, variantExtensions, hasGpu, hasGpuDevice, variantsWithIds } from '../nodes/variants';
 import { nodeEntries, rule, type StackFileRule } from './rule';
 
 const PATCHED = ['cluster', 'controlplane', 'worker'];
@@ -24,17 +24,17 @@ export const VARIANT_RULES: StackFileRule[] = [
 
   rule(['talos', 'nodes'], function* (config) {
     const variants = Object.keys(config.talos.extensions);
-    for (const [name, { variant, pci, metal, unmanaged = [] }] of nodeEntries(config)) {
+    for (const [name, node] of nodeEntries(config)) {
+      const { variant } = node;
       // NVIDIA's services wait for their card, so the machine would never finish its boot.
       const needsCard = variant === 'gpu' || (variant !== 'standard' && hasNvidia(variantExtensions(config, variant)));
-      const hasDevice = pci.length > 0 || unmanaged.some((option) => /^hostpci\d+$/.test(option));
       if (!variants.includes(variant))
         yield new Problem(
           ['nodes', name, 'variant'],
           `a variant of talos.extensions (${variants.join(', ')})`,
           variant,
         );
-      else if (needsCard && !hasDevice && !metal)
+      else if (needsCard && !hasGpuDevice(node))
         yield new Problem(
           ['nodes', name, 'pci'],
           `a PCI mapping, because the variant is ${variant}`,

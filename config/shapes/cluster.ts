@@ -1,6 +1,8 @@
 import { z } from 'zod';
 import { bridge, cidr, device, dnsLabel, flag, form, ip, mtu, oneOf, text, vlanId } from './scalars';
 
+export const DEFAULT_TIME_SERVERS = ['time.cloudflare.com'];
+
 /** Kubernetes allows a second subnet only for IPv6, which is in `ipv6`. */
 const oneSubnet = z.array(cidr).length(1, { error: 'expected one network' });
 
@@ -54,7 +56,7 @@ export const cluster = z
     nameservers: z.array(ip).describe('DNS servers, in order of preference. `[]`: those of DHCP or cloud-init.'),
     timeServers: z
       .array(text)
-      .default(['time.cloudflare.com'])
+      .default(DEFAULT_TIME_SERVERS)
       .describe('NTP servers, as names or addresses. `[]`: those of DHCP, or else that of Talos.'),
     podSubnets: oneSubnet.default(['10.42.0.0/16']).describe('Addresses of pods.'),
     serviceSubnets: oneSubnet.default(['10.43.0.0/16']).describe('Addresses of services.'),

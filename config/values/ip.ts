@@ -1,4 +1,4 @@
-import { isIPv6 } from 'node:net';
+import { isIP, isIPv6 } from 'node:net';
 import { IPv6 } from 'ipaddr.js';
 
 /** An IPv4 or IPv6 network, with its addresses as numbers. */
@@ -64,6 +64,21 @@ export function networkOf(cidr: string): string {
 export function networkContains({ family, first, last }: IpNetwork, address: string): boolean {
   const number = addressNumber(address);
   return family === familyOf(address) && number >= first && number <= last;
+}
+
+/** Whether a text of a patch or of Helm values is a network that `parseNetwork` can read. */
+export function isSubnet(text: string): boolean {
+  const [, address = '', bits] = /^([^%]*)\/(\d+)$/.exec(text) ?? [];
+  return isIP(address) !== 0 && Number(bits) <= WIDTH[familyOf(address)];
+}
+
+export function isInSubnets(subnets: string[], address: string): boolean {
+  return subnets.some((subnet) => networkContains(parseNetwork(subnet), address));
+}
+
+export function subnetCovers(outer: string, inner: string): boolean {
+  const [large, small] = [parseNetwork(outer), parseNetwork(inner)];
+  return networksOverlap(large, small) && large.bits <= small.bits;
 }
 
 export function networksOverlap(left: IpNetwork, right: IpNetwork): boolean {

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { bootstrapProblems, problemsOfFile, type FileProblems } from '../../config/addOns/bootstrap';
 import { ciliumFileProblems } from '../../config/addOns/ciliumRelease';
+import { refusedCiliumValues } from '../../config/failures/ciliumValues';
 import { missingCrds } from '../../config/failures/missingCrds';
 import { ConfigError } from '../../config/problem';
 import { decryptedText, isSopsFile } from '../../config/reading/sops';
@@ -27,7 +28,7 @@ export function firstBuildProblems(config: StackConfig, directory: string): File
 export function requireAddOnFiles(config: StackConfig, directory: string): string[] {
   const { problems, undecrypted } = addOnProblems(config, directory);
   hideDecrypted(Object.keys(config.nodes));
-  const all = [...problems, ...undecrypted.slice(0, 1)];
+  const all = [...problems, ...refusedCiliumValues(config, directory), ...undecrypted.slice(0, 1)];
   if (all.length > 0) throw new CommandError(new ConfigError(all).message);
   return missingCrds(config, directory).likely.map(({ message }) => message);
 }

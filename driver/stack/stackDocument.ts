@@ -26,6 +26,8 @@ export interface FileProblem extends Mismatch {
   line?: number;
   /** `prox-ops:nodes.k8s-ctrl-1.vmId` */
   path: string;
+  /** Further nodes that have the same problem. */
+  alsoFor?: string[];
 }
 
 export interface CheckedStack {
@@ -90,7 +92,10 @@ export function checkStackText(text: string, directory?: string, runsSops = fals
     patchFiles: files,
     encryptedFiles,
     undecrypted: undecrypted.map(inConfig),
-    locate: (problem) => inConfig(asWritten(problem)),
+    locate: (problem) => ({
+      ...inConfig(asWritten(problem)),
+      ...(problem.alsoFor.length > 0 && { alsoFor: problem.alsoFor }),
+    }),
     locateWritten: placed,
   };
 }

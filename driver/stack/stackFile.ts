@@ -19,7 +19,6 @@ import type { Release, Slot, StackConfig } from '../../config/schema';
 import type { SlotRelease } from '../../config/shapes/talos';
 import { warn } from '../../tools/print';
 import { CommandError, orFail } from '../run/exit';
-import { groupedBy } from '../run/format';
 import { hideDecrypted } from './encryptedFiles';
 import type { StackPlace } from './settings';
 import { checkStackText, type CheckedStack, type FileProblem } from './stackDocument';
@@ -45,7 +44,7 @@ export async function readStackFile(path: string, reading: Reading = {}): Promis
   const config = requireValid(checked, path);
   const [undecrypted] = checked.undecrypted;
   if (undecrypted) throw new CommandError(mismatchText(undecrypted));
-  if (!warnedOf.has(path)) for (const line of adviceLines(checked.warnings)) warn(`Warning: ${path}, ${line}`);
+  if (!warnedOf.has(path)) for (const line of checked.warnings.map(problemLine)) warn(`Warning: ${path}, ${line}`);
   warnedOf.add(path);
   // A copy, because callers may change it.
   return structuredClone(config);
@@ -119,25 +118,10 @@ export function problemText(problems: FileProblem[]): string {
   return [`${counted(problems.length, 'problem')}:`, ...problems.map(problemLine)].join('\n  ');
 }
 
-/** Advice that differs only in its node gets one line, which names the other nodes. */
-export function adviceLines(advice: FileProblem[]): string[] {
-  const placed = advice.map((problem) => {
-    const [, node, below] =
-      /^prox-ops:nodes(?:\.|\[)((?<=\[)[^\]]+|[^.[]+)\]?(?:\.patches\.\d+)?(.*)/.exec(problem.path) ?? [];
-    const text = mismatchText(problem).replaceAll(/[\w-]+(\.[\w-]+)*/g, (word) => (word === node ? 'NODE' : word));
-    return { problem, node, key: node === undefined ? problem : `${below} ${text}` };
-  });
-  return [...groupedBy(placed, ({ key }) => key).values()].flatMap((same) => {
-    const nodes = [...new Set(same.flatMap(({ node }) => node ?? []))];
-    const lines = same.filter(({ node }) => node === nodes[0]).map(({ problem }) => problem);
-    // In front of the message, because that may end with something to paste.
-    const also = nodes.length > 1 ? ` (also for ${named(nodes.slice(1), Infinity)})` : '';
-    return lines.map((problem) => problemLine({ ...problem, path: `${problem.path}${also}` }));
-  });
-}
-
-export function problemLine({ file = '', line, path, ...problem }: FileProblem): string {
-  const where = [file, line === undefined ? '' : `line ${line}`, path].filter((part) => part !== '').join(', ');
+export function problemLine({ file = '', line, path, alsoFor, ...problem }: FileProblem): string {
+  // In front of the message, because that may end with something to paste.
+  const place = alsoFor ? `${path} (also for ${named(alsoFor, Infinity)})` : path;
+  const where = [file, line === undefined ? '' : `line ${line}`, place].filter((part) => part !== '').join(', ');
   return `${where}: ${mismatchText(problem)}`;
 }
 

@@ -9,7 +9,7 @@ import { patchPaths } from '../../config/reading/expand';
 import { withoutDecrypted } from '../../config/reading/sops';
 import { mapping } from '../../config/reading/values';
 import { installerImage, planCluster, type NodePlan } from '../../config/plan';
-import { Problem } from '../../config/problem';
+import { grouped, Problem } from '../../config/problem';
 import type { StackConfig } from '../../config/schema';
 import { remembered } from '../run/remembered';
 import { newSecrets, renderMachine, TalosRefusal } from './renderMachine';
@@ -84,7 +84,7 @@ export async function lostValues(config: StackConfig): Promise<Problem[]> {
     const patches = layers.map(({ patch }) => patch);
     problems.push(...ineffectiveValues(layers, await renderMachine(config, node, secrets, patches)));
   }
-  return [...new Map(problems.map((one) => [`${one.path} ${one.message}`, one])).values()];
+  return grouped(problems);
 }
 
 function checkedLayers(config: StackConfig, node: NodePlan): ReturnType<typeof tracedLayers> {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { configWarnings } from '../../config/advice/advice';
-import { failuresOf, problemOf } from '../../config/failures/index';
+import { failuresOf } from '../../config/failures/index';
 import { validate } from '../../config/validate';
 import { REPOSITORY } from '../support/stack-files';
 import { twoHosts, type Edits } from '../support/two-hosts';
@@ -20,7 +20,7 @@ describe('the name of a NIC that no VM has', () => {
   const inFiles = (files: Record<string, string>, edits: Edits): string =>
     failuresOf(validate(twoHosts(edits)), folder(files))
       .filter(({ expected }) => expected.includes('NIC'))
-      .map((failure) => problemOf(failure).message)
+      .map((failure) => failure.message)
       .join('\n');
   const inValues = (values: string, edits: Edits = {}): string =>
     inFiles({ 'values.yaml': readFileSync(join(REPOSITORY, 'cilium.yaml'), 'utf8') + values }, { ...CILIUM, ...edits });

@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { ciliumFileProblems, ciliumRelease } from '../../config/addOns/ciliumRelease';
+import { refusedCiliumValues } from '../../config/failures/ciliumValues';
 import { failuresOf } from '../../config/failures/index';
 import { production, REPOSITORY } from '../support/stack-files';
 import { folders } from '../support/typed-stacks';
@@ -17,7 +18,9 @@ describe('config: the files of the first Cilium', () => {
   /** Problems with another values file; undefined: with none. */
   function problemsWith(text: string | undefined, config = production()): string[] {
     if (text !== undefined) writeFileSync(join(directory, 'cilium.yaml'), text);
-    return ciliumFileProblems(config, directory).map(({ path, message }) => `${path}: ${message}`);
+    return [...ciliumFileProblems(config, directory), ...refusedCiliumValues(config, directory)].map(
+      ({ path, message }) => `${path}: ${message}`,
+    );
   }
 
   it('accepts the values file in the repository', () => {
@@ -41,7 +44,7 @@ describe('config: the files of the first Cilium', () => {
     const dual = production();
     dual.cluster.ipv6 = { subnet: 'fd00:1::/64', podSubnet: 'fd00:42::/56', serviceSubnet: 'fd00:43::/112' };
     const single = production();
-    single.cluster.subnet = 'fd00:1::/64';
+    single.cluster.podSubnets = ['fd00:42::/56'];
     assert.deepEqual(problemsWith(shipped, dual), []);
     assert.ok(failuresOf(dual, directory).some(({ expected }) => expected === 'ipv6.enabled: true'));
     assert.deepEqual(problemsWith(enable(true, true).replace('mode: kubernetes', 'mode: cluster-pool')), []);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { configWarnings } from '../../config/advice/advice';
-import { failuresOf, problemOf } from '../../config/failures/index';
+import { failuresOf } from '../../config/failures/index';
 import { patchLayers } from '../../config/machines/machinePatches';
 import { planCluster } from '../../config/plan';
 import { smallStack } from '../support/small-stack';
@@ -36,7 +36,7 @@ function stack(
 
 const failures = (config: ReturnType<typeof stack>, running = {}) =>
   failuresOf(config, '.', undefined, running)
-    .map((failure) => `${failure.certain}: ${problemOf(failure).message}`)
+    .map((failure) => `${failure.certain}: ${failure.message}`)
     .join('\n');
 const advice = (config: ReturnType<typeof stack>) =>
   configWarnings(config)

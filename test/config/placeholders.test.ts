@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { stringify } from 'yaml';
-import { failuresOf, problemOf } from '../../config/failures/index';
+import { failuresOf } from '../../config/failures/index';
 import { VARIABLES } from '../../config/machines/variables';
 import { documentsIn } from '../../config/reading/patchText';
 import type { Unreadable } from '../../config/reading/textFile';
@@ -20,7 +20,7 @@ const stack = (...patches: unknown[]) => validate(twoHosts({ 'talos.patches.clus
 const found = (patch: unknown): string[] =>
   failuresOf(stack(patch), '.', undefined, {}, () => false)
     .filter((failure) => failure.found === 'a template or a variable')
-    .map((failure) => `${failure.certain}: ${problemOf(failure).path}: ${problemOf(failure).message}`);
+    .map((failure) => `${failure.certain}: ${failure.path}: ${failure.message}`);
 
 describe('a placeholder in a patch', () => {
   for (const text of [

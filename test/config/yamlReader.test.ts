@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { documentsIn, kubernetesValues } from '../../config/reading/patchText';
+import { yamlValue } from '../../config/reading/yaml';
 import { firstValues } from '../../config/reading/yamlDocuments';
 import { Unreadable } from '../../config/reading/textFile';
 import { checkStackText } from '../../driver/stack/stackDocument';
@@ -66,6 +67,13 @@ describe('the reader of YAML', () => {
       assert.throws(() => read('a:\n  b:\u00a01\n  c: 2\n'), /Line 2: .*non-breaking space/);
     }
     assert.deepEqual(documentsIn('a: |\n  ```\n  b\u00a0c\n'), [{ a: '```\nb\u00a0c\n' }]);
+  });
+
+  it('reads the tags binary, set and omap as the Go libraries do', () => {
+    const text = 'a: !!binary aGVsbG8K\nb: !!set { x, y }\nc: !!omap [{ k: !!binary aGk= }, { l: 2 }]\n';
+    const expected = { a: 'hello\n', b: { x: null, y: null }, c: [{ k: 'hi' }, { l: 2 }] };
+    for (const read of [documentsIn(text)[0], kubernetesValues(text)[0], firstValues(text), yamlValue(text)])
+      assert.deepEqual(read, expected);
   });
 
   it('finds a repeated key among many', () => {

@@ -3,7 +3,7 @@ import { partition } from 'es-toolkit/array/partition';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { configWarnings } from '../../../config/advice/advice';
-import { failuresOf, problemOf } from '../../../config/failures/index';
+import { failuresOf } from '../../../config/failures/index';
 import { patchedMachines } from '../../../config/failures/machine';
 import type { IsMeant } from '../../../config/failures/templates';
 import { placeholderSecrets } from '../../../config/patches/placeholders';
@@ -12,7 +12,7 @@ import { stackFileSchema } from '../../../config/jsonSchema';
 import { patchPaths } from '../../../config/reading/expand';
 import { pinsSchema } from '../../../config/shapes/pins';
 import { planCluster } from '../../../config/plan';
-import { Problem } from '../../../config/problem';
+import { grouped, Problem } from '../../../config/problem';
 import { nextWindow } from '../../../config/releases/windows';
 import { sayResult } from '../../../tools/print';
 import { proxmoxToken } from '../../engine/access/access';
@@ -28,7 +28,7 @@ import { missingCrds } from '../../../config/failures/missingCrds';
 import { firstBuildProblems } from '../../stack/firstBuildFiles';
 import { sharedWithOtherStacks } from '../../stack/otherStacks';
 import type { CheckedStack, FileProblem } from '../../stack/stackDocument';
-import { adviceLines, checkStackFile, problemText } from '../../stack/stackFile';
+import { checkStackFile, problemLine, problemText } from '../../stack/stackFile';
 import { isEncrypted, lostValues, refusedPatches } from '../../stack/talosCheck';
 import { missingPacks } from '../../stack/usersPacks';
 import { hostLoads, stackSummaryText } from '../../show/stackCheck';
@@ -68,18 +68,22 @@ async function withPatchesChecked(checked: CheckedStack): Promise<CheckedStack> 
   const { config, problems, warnings, locate } = checked;
   const patches = [...patchPaths(config ?? {})];
   if (!config || problems.length > 0 || patches.length === 0) return checked;
-  const unchecked = (at: PropertyKey[], why: string): FileProblem =>
-    locate(new Problem(at, 'a check by talosctl', `none: ${why}`, `Talos has not checked this, because ${why}`));
+  const unchecked = (at: PropertyKey[], why: string): Problem =>
+    new Problem(at, 'a check by talosctl', `none: ${why}`, `Talos has not checked this, because ${why}`);
   try {
     await (await import('../../engine/access/talosctl.js')).provideTalosctl();
     const refused = await refusedPatches(config);
     const encrypted = patches.filter(([patch]) => isEncrypted(patch));
     const skipped = encrypted.map(([, at]) => unchecked(at, `the patch has a secret. To check it: ${proxOps('plan')}`));
     const lost = refused.length > 0 ? [] : await lostValues(config);
-    return { ...checked, problems: refused.map(locate), warnings: [...warnings, ...skipped, ...lost.map(locate)] };
+    return {
+      ...checked,
+      problems: refused.map(locate),
+      warnings: [...warnings, ...[...grouped(skipped), ...lost].map(locate)],
+    };
   } catch (error) {
     const skipped = unchecked(['talos', 'patches'], `talosctl does not work: ${messageOf(error)}`);
-    return { ...checked, warnings: [...warnings, skipped] };
+    return { ...checked, warnings: [...warnings, locate(skipped)] };
   }
 }
 
@@ -91,23 +95,32 @@ async function withFailures(checked: CheckedStack, project: Project): Promise<Ch
   // The settings of an extension are usually what an encrypted patch has.
   const all = failuresOf(config, project.directory, undefined, {}, await meantSecretsOf(config, checked, project));
   const failures = all.filter(({ certain }) => isComplete || certain !== 'on a new disk');
-  const [refused, others] = partition(failures, ({ certain }) => isComplete && certain === 'always');
-  return {
-    ...checked,
-    problems: refused.map(problemOf).map(locate),
-    warnings: [...warnings, ...others.map(problemOf).map(locate)],
-  };
+  const isNew = failures.some(({ certain }) => certain === 'in a new cluster') && (await isUnbuilt(checked, project));
+  const refusing = ['always', ...(isNew ? ['in a new cluster'] : [])];
+  const [refused, others] = partition(failures, ({ certain }) => isComplete && refusing.includes(certain));
+  return { ...checked, problems: refused.map(locate), warnings: [...warnings, ...others.map(locate)] };
 }
 
-/** The state is read only for a secret that is a placeholder. Without a state, only a stack that has been set up can have nodes. */
+/** Without a state, only a stack that has been set up can have nodes. */
+function isSetUp({ document }: CheckedStack): boolean {
+  return document.has('encryptionsalt') || document.has('secretsprovider');
+}
+
+function isUnbuilt(checked: CheckedStack, project: Project): Promise<boolean> {
+  return readState(readableStack(project)).then(
+    (state) => state.joinedNodes().length === 0,
+    () => !isSetUp(checked),
+  );
+}
+
+/** The state is read only for a secret that is a placeholder. */
 async function meantSecretsOf(
   config: StackConfig,
-  { document }: CheckedStack,
+  checked: CheckedStack,
   project: Project,
 ): Promise<IsMeant | undefined> {
   if (!patchedMachines(config).some(({ documents }) => placeholderSecrets(documents).length > 0)) return undefined;
-  const isSetUp = document.has('encryptionsalt') || document.has('secretsprovider');
-  return readState(readableStack(project)).then(meantSecrets, () => (isSetUp ? undefined : () => false));
+  return readState(readableStack(project)).then(meantSecrets, () => (isSetUp(checked) ? undefined : () => false));
 }
 
 async function withOtherStacks(checked: CheckedStack, project: Project): Promise<CheckedStack> {
@@ -156,7 +169,7 @@ function warningsAndAdvice({ config, problems, warnings, locate }: CheckedStack)
 function checkText(file: string, checked: CheckedStack): string {
   const { config, problems } = checked;
   if (!config || problems.length > 0) return `${file}: ${problemText(problems)}`;
-  const advice = adviceLines(warningsAndAdvice(checked));
+  const advice = warningsAndAdvice(checked).map(problemLine);
   if (advice.length === 0) return `${stackSummaryText(config)}\n${file}: no problem found.`;
   const lines = advice.map((line) => `  ${line}`);
   return [

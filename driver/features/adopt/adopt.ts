@@ -2,7 +2,7 @@ import { withSecretPipe } from '@prox-ops/operations/clients/secretPipes';
 import { type SiteDetails, readDetails } from '@prox-ops/operations/clients/proxmox/details';
 import { readInventory } from '@prox-ops/operations/clients/proxmox/inventory';
 import { counted, named } from '@prox-ops/operations/runtime/words';
-import { failuresOf, problemOf } from '../../../config/failures/index';
+import { failuresOf } from '../../../config/failures/index';
 import { PLACEHOLDER_FOUND } from '../../../config/failures/templates';
 import type { Mapping } from '../../../config/reading/values';
 import { inspectConfig } from '../../../config/validate';
@@ -160,8 +160,7 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
   // The nodes run each text of the patches already, so a placeholder there is no mistake of the stack file.
   const failures = failuresOf(described.config, options.project.directory, undefined, {}, () => true);
   const shown = failures.filter(({ certain, found }) => certain !== 'never' || found === PLACEHOLDER_FOUND);
-  for (const { path, expected, found, message } of shown.map(problemOf))
-    findings.differs(path, found, expected, message, message);
+  for (const { path, expected, found, message } of shown) findings.differs(path, found, expected, message, message);
   noteRewritten(described.rewritten, findings);
   noteMissingDiskImages(described.config, findings);
   return { nodes, pairs, composed, kubeconfig, secrets, ...described };

@@ -1,5 +1,6 @@
 import { REGION, ZONE } from '@prox-ops/operations/clients/topology';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { freeRegion } from '../../../config/nodes/topology';
 import type { StackConfig } from '../../../config/schema';
 import { warn } from '../../../tools/print';
 import { readState } from '../../engine/state/state';
@@ -35,7 +36,5 @@ function defaultRegion(config: StackConfig): string | undefined {
   const hasOwnZones = [REGION, ZONE, 'externalCloudProvider', 'cloud-provider'].some((word) => text.includes(word));
   if (proxmox.region !== undefined || proxmox.hosts.length < 2 || hasOwnZones) return undefined;
   if (Object.keys(adopted.nodes).length > 0) return undefined;
-  // Rook-Ceph refuses a region with the name of a zone or a node.
-  const isTaken = cluster.name in nodes || proxmox.hosts.some(({ name }) => name === cluster.name);
-  return isTaken ? `${cluster.name}-region` : cluster.name;
+  return freeRegion(cluster.name, [...proxmox.hosts.map(({ name }) => name), ...Object.keys(nodes)]);
 }

@@ -3,6 +3,7 @@ import type { GitOpsTool } from '@prox-ops/operations/addOns/firstGitOps';
 import type { IdRules } from '@prox-ops/operations/clients/proxmox/ids';
 import { stringify } from 'yaml';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
+import { freeRegion } from '../../../config/nodes/topology';
 import { newestContract } from '../../../config/releases/contract';
 import type { Release } from '../../../config/schema';
 import { Blocked } from '../../run/exit';
@@ -68,7 +69,12 @@ ${hosts.map(hostText).join('\n')}
     backupDataDisks: true
     imageStorage: ${images}
     # Kubernetes gets this region, and each node's host as its zone, so that it can keep copies on different hosts.
-    region: ${scalar(name)}
+    region: ${scalar(
+      freeRegion(
+        name,
+        hosts.map((host) => host.name),
+      ),
+    )}
     # First VM id of the templates of each release slot, with two ids per host.
     templateIds: { a: ${ids.templates[0]}, b: ${ids.templates[1]} }
     # Talos' guide for Proxmox advises this controller. With virtio-scsi-single, the first boot hangs on some hosts.

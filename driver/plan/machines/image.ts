@@ -1,6 +1,7 @@
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
+import { presentName } from '../../../config/nodes/conditions';
 import { hasSecureBoot, isPrivateExtension, ownImageOf, type ImageKey } from '../../../config/nodes/images';
 import { mapping, valueAt, type Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
@@ -70,7 +71,8 @@ function compareContents(
   const extensions = variantExtensions(config, variant).filter((name) => !isPrivateExtension(name));
   const next = { extensions, kernelArgs: config.talos.kernelArgs[variant] ?? [] };
   return (['extensions', 'kernelArgs'] as const).flatMap((setting) => {
-    const stays = (one: string): boolean => [one, `siderolabs/${one}`].some((name) => next[setting].includes(name));
+    const kept = next[setting].map(presentName);
+    const stays = (one: string): boolean => [one, `siderolabs/${one}`].some((name) => kept.includes(presentName(name)));
     const gone = live[setting].filter((one) => !stays(one));
     if (gone.length === 0) return [];
     const [was, will, missing] = [live[setting], next[setting], gone].map((list) => oneLine(withoutSecrets(list, [])));

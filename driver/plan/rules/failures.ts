@@ -1,9 +1,8 @@
 import { findingsAbout, type Finding } from '@prox-ops/operations/runtime/findings/finding';
-import { named } from '@prox-ops/operations/runtime/words';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
-import { failuresOf, problemOf } from '../../../config/failures/index';
-import type { Failure } from '../../../config/failures/machine';
+import { failuresOf } from '../../../config/failures/index';
 import { repeatedInterfaces } from '../../../config/patches/interfaces';
+import type { Certainty } from '../../../config/problem';
 import type { StackConfig } from '../../../config/schema';
 import type { ReadableStack } from '../../engine/state/directRead';
 import { nestedSecrets, type Plaintexts } from '../../engine/access/stackSecrets';
@@ -30,10 +29,11 @@ export async function failureFindings(
 ): Promise<Finding[]> {
   const joined = new Set(state.joinedNodes().map(({ name }) => name));
   const replaced = new Set(planned.filter(({ action }) => action === 'replace').map(({ name }) => name));
-  const fails: Record<Failure['certain'], (node: string) => boolean> = {
+  const fails: Record<Certainty, (node: string) => boolean> = {
     always: () => true,
     'unless it has booted': (node) => !joined.has(node),
     'on a new disk': (node) => !joined.has(node) || replaced.has(node),
+    'in a new cluster': () => true,
     'possibly on a new disk': () => false,
     'possibly in a new cluster': () => false,
     never: () => false,
@@ -45,8 +45,13 @@ export async function failureFindings(
   const versions = (live?.nodes ?? []).map(({ metadata, status }) => [metadata.name, status?.nodeInfo?.kubeletVersion]);
   const running = Object.fromEntries(versions.filter(([, version]) => version !== undefined)) as Record<string, string>;
   // The node may still become Ready, so nothing else in a plan would show it.
-  const ofNics = repeatedInterfaces(readable).map(({ path, expected, found, message }) =>
-    warning('patched-nic', { object: path, expected, found, message }),
+  const ofNics = repeatedInterfaces(readable).map(({ path, expected, found, message, alsoFor }) =>
+    warning('patched-nic', {
+      object: alsoFor.length > 0 ? `${path} (also for ${alsoFor.join(', ')})` : path,
+      expected,
+      found,
+      message,
+    }),
   );
   const failures = failuresOf(
     readable,
@@ -57,15 +62,13 @@ export async function failureFindings(
   );
   const findings = failures.flatMap((failure) => {
     const failing = failure.nodes.filter(fails[failure.certain]);
-    // A cluster has nodes that the plan asks.
-    if (failure.certain === 'possibly in a new cluster' && joined.size > 0) return [];
+    if (failure.certain.endsWith('in a new cluster') && joined.size > 0) return [];
     const isOnlyForNew = failure.certain === 'possibly on a new disk';
     const warned = isOnlyForNew ? failure.nodes.filter(fails['on a new disk']) : failure.nodes;
     const [make, nodes] = failing.length > 0 ? [blocker, failing] : [warning, warned];
     if (nodes.length === 0) return [];
-    const { path, expected, found } = problemOf(failure);
-    const message = failure.message(named(nodes));
-    return make('failing-configuration', { object: path, expected, found, message, next: person(failure.remedy) });
+    const { path, expected, found, consequence: message, remedy = '' } = failure.about(nodes);
+    return make('failing-configuration', { object: path, expected, found, message, next: person(remedy) });
   });
   return [...findings, ...(planned.length > 0 ? ofNics : [])];
 }

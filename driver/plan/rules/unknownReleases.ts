@@ -2,6 +2,7 @@ import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findin
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { sentence } from '@prox-ops/operations/runtime/words';
 import { correctRelease } from '@prox-ops/operations/vm/staleImage';
+import { presentName } from '../../../config/nodes/conditions';
 import { imageKeyOf, isPrivateExtension, ownImageOf, type ImageKey } from '../../../config/nodes/images';
 import { mapping } from '../../../config/reading/values';
 import type { Slot, StackConfig } from '../../../config/schema';
@@ -12,10 +13,6 @@ import type { PlannedNode } from '../rollPlan';
 const { blocker } = findingsAbout('template');
 
 const TIMEOUT = 10_000;
-
-/** The factory accepts these former names, and does not list them. */
-const FORMER_NAMES =
-  /^siderolabs\/(v4l-uvc|usb-modem|gasket|talos-vmtoolsd|xe-guest-utilities|i915-ucode|amdgpu-firmware|nonfree-kmod-nvidia|nvidia-(container-toolkit|open-gpu-kernel-modules|fabricmanager))$/;
 
 /** The names in a list of an image factory. Undefined without an answer: Proxmox may still reach it. */
 export async function factoryList(factory: string, path: string): Promise<string[] | undefined> {
@@ -52,7 +49,7 @@ export async function unknownReleases(plan: Plan, config: StackConfig, ask: type
     }
     const known = await ask(factory, `version/${release}/extensions/official`);
     const isUnknown = (name: string): boolean =>
-      known?.includes(name) === false && !isPrivateExtension(name) && !FORMER_NAMES.test(name);
+      known?.includes(name) === false && !isPrivateExtension(name) && presentName(name) === name;
     for (const { variant } of needed.filter((image) => image.slot === slot))
       for (const name of variantExtensions(config, variant).filter(isUnknown))
         findings.push(unknownExtension(config, { slot, variant }, name));

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { configWarnings } from '../../../config/advice/advice';
-import { failuresOf, problemOf } from '../../../config/failures/index';
+import { failuresOf } from '../../../config/failures/index';
 import { checkStackText } from '../../../driver/stack/stackDocument';
-import { adviceLines } from '../../../driver/stack/stackFile';
+import { problemLine } from '../../../driver/stack/stackFile';
 
 import { smallStack } from '../../support/small-stack';
 import { REPOSITORY } from '../../support/stack-files';
@@ -22,8 +22,8 @@ function adviceOf(parts: object, ofWorker: (name: string) => object = () => ({})
   const config = Object.fromEntries(Object.entries(sections).map(([key, value]) => [`prox-ops:${key}`, value]));
   const checked = checkStackText(JSON.stringify({ config }), directory);
   assert.deepEqual(checked.problems, []);
-  const advice = [...failuresOf(checked.config!, directory).map(problemOf), ...configWarnings(checked.config!)];
-  return adviceLines(advice.map(checked.locate));
+  const advice = [...failuresOf(checked.config!, directory), ...configWarnings(checked.config!)];
+  return advice.map(checked.locate).map(problemLine);
 }
 
 describe('the advice of config check', () => {
@@ -43,7 +43,18 @@ describe('the advice of config check', () => {
     assert.equal(lines.length, 3, lines.join('\n'));
     assert.match(lines[0]!, /taint a to w1, w2, w3, w10 and w11, /);
     assert.match(lines[1]!, /nodes.w1.patches.0.machine.install.disk \(also for w2, w3, w10 and w11\): /);
-    assert.match(lines[2]!, /nodes.w1.patches.1 \(also for w2, w3, w10 and w11\): .*system disk of w1, /);
+    assert.match(lines[2]!, /nodes.w1.patches.1: .*system disk of w1, w2, w3, w10 and w11, /);
+  });
+
+  it('has one line for a cause in the files of five nodes, although each has its own name and address', () => {
+    const patchOf = (name: string, index: number) => {
+      const interfaces = [{ interface: 'ens18', addresses: [`192.0.2.2${index}/24`] }];
+      return JSON.stringify({ machine: { network: { interfaces }, install: { image: `example.org/${name}:v1` } } });
+    };
+    const files = Object.fromEntries(NAMES.map((name, index) => [`${name}.yaml`, patchOf(name, index)]));
+    const lines = adviceOf({}, (name) => ({ patches: [`@${name}.yaml`] }), folder(files));
+    assert.equal(lines.length, 3, lines.join('\n'));
+    for (const line of lines) assert.match(line, /nodes.w1.patches.0\S* \(also for w2, w3, w10 and w11\): w1.yaml: /);
   });
 
   it('keeps different matters apart', () => {
@@ -83,7 +94,7 @@ describe('the advice of config check', () => {
     const withMode = (mode: string) =>
       withCilium({ chart, version: '1.20.1' }, values.replace('mode: kubernetes', `mode: ${mode}`));
     for (const mode of ['KUBERNETES', 'kubernetes.', 'clusterpool'])
-      assert.match(withMode(mode), /ipam.mode .*spelling/);
-    assert.equal(withMode('cluster-pool'), '');
+      assert.match(withMode(mode), /ipam.mode .*one of kubernetes, /);
+    assert.doesNotMatch(withMode('cluster-pool'), /may not start/);
   });
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
-import { failuresOf, problemOf } from '../../../config/failures/index';
+import { failuresOf } from '../../../config/failures/index';
 import { patchedMachines } from '../../../config/failures/machine';
 import { valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
@@ -46,7 +46,7 @@ function stack({ all = [], worker = VM, extensions = [], cluster, sections }: Pa
 
 function failures(parts: Parts, directory = REPOSITORY): string {
   return failuresOf(stack(parts), directory)
-    .map((failure) => `${failure.certain}: ${problemOf(failure).path}: ${problemOf(failure).message}`)
+    .map((failure) => `${failure.certain}: ${failure.path}: ${failure.message}`)
     .join('\n');
 }
 

@@ -41,6 +41,7 @@ async function assertAccepted(hosts: LiveHost[], size?: NodeCounts): Promise<voi
     }),
   );
   const config = validate(raw);
+  assert.ok(hosts.every(({ name }) => name !== config.proxmox.region));
   runtime.setAllConfig(
     Object.fromEntries(Object.entries(raw).map(([key, value]) => [`prox-ops:${key}`, JSON.stringify(value)])),
   );
@@ -66,6 +67,9 @@ describe('the proposals of prox-ops init', () => {
         for (const memory of [8, 16, 32, 64])
           await assertAccepted(names.map((name) => host(name, threads, memory, [storage('lvmthin', 348)])));
   });
+
+  it('pass them on a host that has the name of the stack', () =>
+    assertAccepted([host('home', 8, 32, [storage('lvmthin', 348)])]));
 
   it('pass them on any hosts, in any size that init accepts', async () => {
     const hardware = fc.record({

@@ -20,7 +20,7 @@ export interface PublicCluster {
   /** Where Talos has the node's address from. */
   layer: 'operator' | 'platform' | 'configuration';
   /** Of an image without a schematic. */
-  extensions?: string[];
+  extensions?: string[] | ((node: Identity) => string[]);
   placeCount?: number;
   /** By name. */
   nodes: Record<string, Identity['role']>;

@@ -62,9 +62,12 @@ export async function running(kind: PublicCluster) {
   rmSync(root, { recursive: true });
   const read = (name: string): string => files.get(name) ?? assert.fail(name);
   const at = (address: string) => nodes.find((node) => node.address === address) ?? assert.fail(address);
-  const layers = (kind.extensions ?? ['schematic', 'qemu-guest-agent']).map((name) => ({ name, version: 'abc' }));
+  const { extensions = ['schematic', 'qemu-guest-agent'] } = kind;
+  const layersOf = (address: string): string[] => (Array.isArray(extensions) ? extensions : extensions(at(address)));
   const resources = (address: string): Record<string, object[]> => ({
-    extensionstatuses: layers.map((layer) => ({ metadata: { ...layer, author: 'A contributor' } })),
+    extensionstatuses: layersOf(address).map((name) => ({
+      metadata: { name, version: 'abc', author: 'A contributor' },
+    })),
     platformmetadata: [{ platform: kind.isMetal ? 'metal' : 'nocloud' }],
     routes: [{ table: 'main', gateway: GATEWAY }],
     resolvers: [{ dnsServers: [mapping(at(address).options)['nameserver'] ?? NAME_SERVER] }],

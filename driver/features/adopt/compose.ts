@@ -5,7 +5,7 @@ import semver from 'semver';
 import type { SiteDetails, LiveHost } from '@prox-ops/operations/clients/proxmox/details';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { hasHostnameDocument, newestContract } from '../../../config/releases/contract';
-import type { Mapping } from '../../../config/reading/values';
+import { mapping, type Mapping } from '../../../config/reading/values';
 import { mainDocument } from '../../plan/machines/documents';
 import { composeImages } from './composeImages';
 import { withDerivedLabels } from './composeLabels';
@@ -131,10 +131,15 @@ function composeCluster(pairs: Pair[], findings: Findings): Mapping & { name: st
     ...network,
     ...sharedServers(pairs),
     cni: (nestedValue(main, 'cluster', 'network', 'cni', 'name') ?? 'flannel') === 'flannel' ? 'flannel' : 'none',
-    allowSchedulingOnControlPlanes:
-      (nestedValue(main, 'cluster', 'allowSchedulingOnControlPlanes') ??
-        nestedValue(main, 'cluster', 'allowSchedulingOnMasters')) === true,
+    allowSchedulingOnControlPlanes: sharedScheduling(controlPlanes),
   };
+}
+
+/** Undefined if only patches can say it, because they would then override the key. */
+function sharedScheduling(controlPlanes: Pair[]): boolean | undefined {
+  const sections = controlPlanes.map(({ documents }) => mapping(mainDocument(documents)['cluster']));
+  const [value, ...others] = new Set(sections.map((one) => one['allowSchedulingOnControlPlanes'] === true));
+  return others.length > 0 || sections.some((one) => one['allowSchedulingOnMasters'] === true) ? undefined : value;
 }
 
 /** The bridge and storages of most nodes on a host; without a host, or without a node on it, those of the cluster. */

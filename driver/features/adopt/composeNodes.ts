@@ -118,13 +118,10 @@ export function composeNode(
     ...nics,
     ...unusualValues(placesOf(pair), places),
     pool: vm.pool,
-    pci: mappingsOf(pair, 'hostpci'),
+    ...pciDevicesOf(pair),
     usb: mappingsOf(pair, 'usb'),
     hardware: unusualValues(hardwareOf(pair), { dataDisk: 0, ...role }),
     vm: scratchDiskOf(pair),
-    unmanaged: numberedValues(options, 'hostpci').flatMap(({ key, value }) =>
-      value['mapping'] === undefined ? key : [],
-    ),
     platform: WITHOUT_KEY.includes(node.platform) ? undefined : node.platform,
     bios: options['bios']?.[''],
     cloudInit: withoutEmptyValues({ nameservers: cloudInitServers(pair), networks: ofCloudInit }),
@@ -133,6 +130,11 @@ export function composeNode(
     tags: Object.keys(options['tags'] ?? {}).filter((tag) => !ownTags.includes(tag) && TAG.test(tag)),
     ...common,
   });
+}
+
+export function pciDevicesOf(pair: Pair): { pci: string[]; unmanaged: string[] } {
+  const byAddress = numberedValues(pair.options, 'hostpci').filter(({ value }) => value['mapping'] === undefined);
+  return { pci: mappingsOf(pair, 'hostpci'), unmanaged: byAddress.map(({ key }) => key) };
 }
 
 /** The names of the resource mappings that a VM uses. @param kind `hostpci` or `usb`. */

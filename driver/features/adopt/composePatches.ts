@@ -111,8 +111,7 @@ function shared(config: StackConfig, pairs: Pair[], found: Map<LiveNode, ValueCh
   const changes = new Map(
     nodes.map(({ node }, index) => [node, [...(spelled[index] ?? []), ...domainOf(config, node)]]),
   );
-  const isOwn = ({ name, live, next }: ValueChange, node: LiveNode): boolean =>
-    (SET_LATE.test(name) && next !== undefined) || live === node.address || live === node.name;
+  const isOwn = ({ name, next }: ValueChange): boolean => SET_LATE.test(name) && next !== undefined;
   const variantOf = (node: LiveNode): string => plans.get(node)?.variant ?? '';
   return byOwnerWithNetwork(changes, { isOwn, fitsWorker, variantOf }, (node) => plans.get(node)?.metal !== undefined);
 }

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { listOf, mapping, type Mapping } from '../../../config/reading/values';
 import { labelFitsWorker } from './forWorkers';
 import { withoutEmptyValues, mostCommon } from './properties';
+import { needsDevice } from './sharing';
 
 type Node = [name: string, keys: Mapping];
 
@@ -11,7 +12,7 @@ const VALUES = { bios: 'seabios', onBoot: true };
 const WHOLE = ['variant', 'pool'];
 const BY_ENTRY = ['startup', 'cloudInit', 'labels', 'taints'];
 
-/** Moves what the nodes of a role share to that role, so that a new node is like them. */
+/** A role gets what all its nodes have, except what needs a device, like the variant of nodes with one. */
 export function withSharedKeys(roles: Record<string, Mapping>, nodes: Node[]): { roles: Mapping; nodes: Mapping } {
   const shared = Object.fromEntries(Object.keys(roles).map((role) => [role, sharedBy(role, nodes)]));
   return {
@@ -24,8 +25,6 @@ function sharedBy(role: string, all: Node[]): Mapping {
   const own = all.filter(([, node]) => node['role'] === role);
   const vms = own.filter(([, { metal }]) => !metal);
   if (vms.length === 0) return role === 'worker' ? forFirstWorker(all, own.length > 0) : {};
-  // One node does not show what is usual for its role. Then a label, a taint or a tag must be on the whole cluster.
-  const witnesses = own.length > 1 ? own : all;
   const isEverywhere = (nodes: Node[], has: (node: Mapping) => boolean): boolean =>
     nodes.every(([, node]) => has(node));
   const [[, first]] = vms as [Node];
@@ -34,18 +33,19 @@ function sharedBy(role: string, all: Node[]): Mapping {
     return [key, value === usual ? undefined : value];
   });
   const whole = WHOLE.filter((key) => isEverywhere(vms, (node) => node[key] === first[key]))
-    // It needs a device, which a new node lacks.
     .filter((key) => key !== 'variant' || (first['pci'] ?? first['unmanaged']) === undefined)
     .map((key) => [key, first[key]]);
   const entries = BY_ENTRY.map((key) => {
-    const nodes = key === 'labels' || key === 'taints' ? witnesses : vms;
+    // A node without a VM gets these from its role, too.
+    const nodes = key === 'labels' || key === 'taints' ? own : vms;
     const isShared = ([entry, value]: [string, unknown]): boolean =>
       entry !== 'networks' && isEverywhere(nodes, (node) => isDeepStrictEqual(mapping(node[key])[entry], value));
-    return [key, Object.fromEntries(Object.entries(mapping(first[key])).filter(isShared))];
+    return [
+      key,
+      Object.fromEntries(Object.entries(mapping(first[key])).filter((one) => isShared(one) && !needsDevice(one))),
+    ];
   });
-  const tags = listOf(first['tags']).filter((tag) =>
-    isEverywhere(witnesses, (node) => node['metal'] !== undefined || listOf(node['tags']).includes(tag)),
-  );
+  const tags = listOf(first['tags']).filter((tag) => isEverywhere(vms, (node) => listOf(node['tags']).includes(tag)));
   return withoutEmptyValues({ ...(Object.fromEntries([...whole, ...values, ...entries]) as Mapping), tags });
 }
 

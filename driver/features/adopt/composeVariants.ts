@@ -1,12 +1,15 @@
+import { hasGpuDrivers, presentName } from '../../../config/nodes/conditions';
+import { hasGpuDevice } from '../../../config/nodes/variants';
 import type { Mapping } from '../../../config/reading/values';
 import type { Variant } from '../../../config/schema';
 import { mainDocument } from '../../plan/machines/documents';
 import { groupedBy } from '../../run/format';
 import { customizationOf, ownInstaller } from './composeImages';
-import { mappingsOf } from './composeNodes';
+import { pciDevicesOf } from './composeNodes';
 import { withSameNames } from './keepNicNames';
 import { nestedValue, strings } from './liveCluster';
 import type { Pair } from './pairing';
+import { needsDevice } from './sharing';
 
 export interface Variants {
   /** By node. */
@@ -39,16 +42,19 @@ export function composeVariants(pairs: Pair[]): Variants {
   for (const [index, same] of kinds.sort((left, right) => right.length - left.length).entries()) {
     const [first] = same as [Pair];
     const template = templateOf(first);
-    const usual = template.hasGpu ? 'gpu' : (groupOf(first, pairs) ?? 'standard');
+    const usual = template.gpuVariant ?? groupOf(first, pairs) ?? 'standard';
     const name = Object.values(variants.of).includes(usual) ? `image-${index + 1}` : usual;
     for (const { node } of same) variants.of[node.name] = name;
     describe(name, template);
   }
   const model = pairs.find(({ metal }) => !metal);
-  // A new node has this variant, and no GPU. NVIDIA's services would wait for their card.
+  // A new node has this variant, and no GPU.
   if (model && !Object.values(variants.of).includes('standard')) {
     const { extensions, ...template } = templateOf(model);
-    describe('standard', { ...template, extensions: extensions.filter((one) => /^(?!.*nvidia).*\//.test(one)) });
+    describe('standard', {
+      ...template,
+      extensions: extensions.filter((one) => one.includes('/') && !needsDevice(one)),
+    });
   }
   return variants;
 }
@@ -56,9 +62,15 @@ export function composeVariants(pairs: Pair[]): Variants {
 /** A role cannot hold what only its VMs share, but the patches of a variant can. Undefined: the image alone decides. */
 function groupOf({ node, metal }: Pair, all: Pair[]): 'metal' | 'vm-worker' | undefined {
   if (metal) return all.some((one) => !one.metal) ? 'metal' : undefined;
-  const workers = all.filter((one) => one.node.role === 'worker');
-  const vms = workers.filter((one) => !one.metal);
-  return node.role === 'worker' && vms.length > 1 && vms.length < workers.length ? 'vm-worker' : undefined;
+  const hasMetalWorker = all.some((one) => one.metal && one.node.role === 'worker');
+  return node.role === 'worker' && hasMetalWorker ? 'vm-worker' : undefined;
+}
+
+/** Nodes without a GPU may have its drivers, too. The policies for the variant gpu need a mapping. */
+function gpuVariantOf(pair: Pair): 'gpu' | 'nvidia' | undefined {
+  const [devices, { extensions }] = [pciDevicesOf(pair), pair.node];
+  if (devices.pci.length > 0 && hasGpuDrivers(extensions.map(presentName))) return 'gpu';
+  return hasGpuDevice(devices) && needsDevice(extensions) ? 'nvidia' : undefined;
 }
 
 type Template = ReturnType<typeof templateOf>;
@@ -77,8 +89,7 @@ function templateOf(pair: Pair) {
     secureBoot: node.secureBoot === true,
     // The tag and the digest belong to a release slot.
     repository: ownInstaller(pair)?.replace(/(:[^/]*)?(@.*)?$/, ''),
-    // Nodes without a GPU may have these drivers, too. The policies for the variant gpu need a mapping.
-    hasGpu: mappingsOf(pair, 'hostpci').length > 0 && extensions.some((one) => /nvidia|\/(i915|xe$|amdgpu)/.test(one)),
+    gpuVariant: gpuVariantOf(pair),
     isVirtio: options['system']?.['interface'] === 'virtio0',
   };
 }

@@ -14,7 +14,12 @@ export interface SharingRules<T> {
   variantOf?: (node: LiveNode) => string;
 }
 
-/** Lists each setting once for each node, in the largest groups whose nodes all have it. */
+/** NVIDIA's extensions, modules, labels and taints are of no use without the card, which a new node lacks. */
+export function needsDevice(setting: unknown): boolean {
+  return /nvidia/i.test(JSON.stringify(setting));
+}
+
+/** A group gets what all its nodes have, also if it has one node. Only a variant gets what needs a device. */
 export function byOwner<T>(settings: Map<LiveNode, T[]>, rules: SharingRules<T>): Map<Owner, T[]> {
   const owners = new Map<Owner, T[]>();
   const nodes = [...settings.keys()];
@@ -22,27 +27,29 @@ export function byOwner<T>(settings: Map<LiveNode, T[]>, rules: SharingRules<T>)
     for (const setting of own) {
       const isIn = (list: T[] = []): boolean => list.some((one) => isDeepStrictEqual(one, setting));
       const sharing = nodes.filter((other) => isIn(settings.get(other)) && !rules.isOwn(setting, other));
-      const owner = ownerOf(node, nodes, sharing, rules.fitsWorker(setting), rules.variantOf);
+      const owner = ownerOf(node, nodes, sharing, setting, rules);
       if (!isIn(owners.get(owner))) owners.set(owner, [...(owners.get(owner) ?? []), setting]);
     }
   return owners;
 }
 
 /** No node is in two groups that have the same setting, because Talos appends the lists of several patches. */
-function ownerOf(
+function ownerOf<T>(
   node: LiveNode,
   all: LiveNode[],
   sharing: LiveNode[],
-  fitsWorker: boolean,
-  variantOf: SharingRules<unknown>['variantOf'],
+  setting: T,
+  { fitsWorker, variantOf }: SharingRules<T>,
 ): Owner {
-  if (sharing.length === all.length && (fitsWorker || all.some(({ role }) => role === 'worker'))) return 'cluster';
+  const mayReachWorker = (group: LiveNode[]): boolean =>
+    fitsWorker(setting) || group.some(({ role }) => role === 'worker');
   const completeGroups = (keyOf: (one: LiveNode) => string): LiveNode[][] =>
     [...groupedBy(all, keyOf).values()].filter((group) => group.every((one) => sharing.includes(one)));
-  const roles = completeGroups(({ role }) => role);
+  const isForCard = needsDevice(setting) && sharing.every(({ extensions }) => needsDevice(extensions));
+  if (sharing.length === all.length && mayReachWorker(all) && !isForCard) return 'cluster';
+  const roles = isForCard ? [] : completeGroups(({ role }) => role);
   const inVariants = (variantOf ? completeGroups(variantOf) : [])
-    .filter((group) => fitsWorker || group.some(({ role }) => role === 'worker'))
-    .filter((group) => group.length > 1 && group.some((one) => !roles.flat().includes(one)))
+    .filter((group) => mayReachWorker(group) && group.some((one) => !roles.flat().includes(one)))
     .flat();
   if (variantOf && inVariants.includes(node)) return `variant ${variantOf(node)}`;
   const inRoles = roles.filter((group) => !group.some((one) => inVariants.includes(one))).flat();

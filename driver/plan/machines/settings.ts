@@ -101,7 +101,8 @@ function differsOnlyInOrder({ nic, path }: Place, live: unknown, next: unknown):
 }
 
 function meaningOf(value: unknown, path: string[]): unknown {
-  // Talos' default.
+  // Talos' defaults.
+  if (value === false && path.join('.') === 'cluster.allowSchedulingOnControlPlanes') return undefined;
   if (value === 'flannel' && path.join('.') === 'cluster.network.cni.name') return undefined;
   // An empty list overrules DHCP.
   if (path.join('.') === 'searchDomains.domains') return value ?? undefined;

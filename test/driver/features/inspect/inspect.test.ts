@@ -66,6 +66,11 @@ describe('prox-ops inspect', () => {
     assert.match(await text(), /photos would be lost if the host pve1 died.*API would stop if the host pve1 died/);
   });
 
+  it('says once that a Talos which is too old must be upgraded first', async () => {
+    for (const name of NODES) node(name).status.nodeInfo.osImage = 'Talos (v1.9.1)';
+    assert.match((await inspect()).adoptionProblems.join('\n'), /^.*Talos v1.9.1. Upgrade to v1.10.0 .*first\.$/);
+  });
+
   it('names what adopt would refuse', async () => {
     assert.deepEqual((await inspect()).adoptionProblems, []);
     delete node('c3').metadata.labels['node-role.kubernetes.io/control-plane'];

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
+import { failuresOf } from '../../../../../config/failures/index';
 import { cloudInitOf } from '../../../../../config/machines/cloudInit';
 import { dataDiskOf } from '../../../../../config/machines/vmHardware';
+import { overriddenKeys } from '../../../../../config/patches/overriddenKeys';
 import { planCluster } from '../../../../../config/plan';
 import { mapping, valueAt } from '../../../../../config/reading/values';
 import { validate } from '../../../../../config/validate';
@@ -50,6 +52,7 @@ describe('adopt: common kinds of cluster', function () {
         name,
       );
     }
+    assert.deepEqual(overriddenKeys(config), []);
     const shown = { findings, nodes: Object.keys(kind.nodes), differences, hasVms: true };
     const report = adoptionText({ stackFile: 'Pulumi.home.yaml' }, shown, ['Pulumi.home.yaml']);
     assert.ok(report.split('\n').length <= 12 + lost.length, report);
@@ -58,6 +61,11 @@ describe('adopt: common kinds of cluster', function () {
     const plan = planCluster(larger).nodes.find(({ name }) => name === 'added') ?? assert.fail();
     const text = await render(larger, 'added', secrets);
     assert.match(text, /hostname: added(\.example\.org)?\n/);
+    const failing = failuresOf(larger, '.').filter(({ certain }) => !/never|possibly/.test(certain));
+    assert.deepEqual(
+      failing.map(({ message }) => message),
+      [],
+    );
     const documents = documentsOf(text);
     const added = {
       ...{ plan, cloudInit: cloudInitOf(larger, plan) },
@@ -287,6 +295,46 @@ describe('adopt: common kinds of cluster', function () {
       [undefined, ['hostpci0', 'scsi2']],
     );
     assert.match(report, /removes the tag gpu from work/);
+  });
+
+  it('writes no patch that would hide the key for pods on control planes', async () => {
+    const { config, file } = await adopted(
+      plain(({ role }) => (role === 'worker' ? [] : [{ cluster: { allowSchedulingOnControlPlanes: false } }])),
+    );
+    assert.deepEqual(
+      [config.cluster.allowSchedulingOnControlPlanes, file.match(/allowScheduling/g)?.length],
+      [false, 1],
+    );
+  });
+
+  it('gives a new worker all that the only one has, except what is for its NVIDIA card', async () => {
+    const machine = {
+      kernel: { modules: [{ name: 'nvidia' }] },
+      nodeLabels: { 'example.org/data': 'yes', 'nvidia.com/gpu.present': 'true' },
+    };
+    const vm = { hostpci0: '0000:01:00', tags: 'apps', scsi0: 'local-lvm:disk-0,size=40G,mbps_rd=400,serial=boot' };
+    const kind = plain(
+      ({ role }) => (role === 'worker' ? [{ machine }] : []),
+      ({ role }) => (role === 'worker' ? vm : {}),
+    );
+    const extensions = ['nonfree-kmod-nvidia-lts', 'nvidia-container-toolkit-lts'];
+    const { added } = await adopted(
+      {
+        ...kind,
+        nodes: { cp: 'controlplane', work: 'worker' },
+        extensions: ({ role }) => (role === 'worker' ? extensions : []),
+      },
+      ['hostpci0'],
+    );
+    assert.deepEqual(
+      [added.setting('machine.nodeLabels'), added.setting('machine.kernel')],
+      [{ 'example.org/data': 'yes' }, undefined],
+    );
+    const { mbps_rd: limit, serial } = added.plan.vm.disks?.system ?? {};
+    assert.deepEqual(
+      [added.plan.variant, added.plan.tags.includes('apps'), limit, serial],
+      ['standard', true, 400, 'boot'],
+    );
   });
 
   it('keeps a data disk out of the backups, before and after its handover', async () => {

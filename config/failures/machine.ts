@@ -14,7 +14,7 @@ export interface PatchedMachine {
   config: StackConfig;
   node: NodePlan;
   documents: Mapping[];
-  /** Those that the stack file and the patches give to its links. */
+  /** Those that the stack file and the patches give to its links, without the VIP. */
   addresses: string[];
   /** A value of the v1alpha1 document, like `machine.files`. */
   setting: (path: string) => unknown;
@@ -39,7 +39,7 @@ export function patchedMachines(config: StackConfig): PatchedMachine[] {
       const ofKey = path === 'machine.kubelet' ? ['talos', 'kubelet', 'extraArgs'] : ['talos', 'patches'];
       return paths.get(layers.findLast(has)?.written ?? {}) ?? ofKey;
     };
-    const addresses = addressesOf(node, documents);
+    const addresses = addressesOf(node, documents).filter((address) => address !== config.cluster.vip);
     return { config, node, documents, addresses, placeOf, setting: (path) => valueAt(documents[0], path.split('.')) };
   });
 }

@@ -169,6 +169,13 @@ export const ACTIONS = {
     'Move only its configuration back.',
     STUCK_DISK,
   ),
+  'holder-unreachable': blocking(
+    'holder',
+    'Leave it on a host that is off',
+    HOLDER,
+    'Move its configuration to the host of its node.',
+    STUCK_DISK,
+  ),
   'template-clone': harmless('template', 'Clone, Move Storage', 'New VMs are cloned as before.'),
   'template-unused-disk': open('template', 'Move Storage without _Delete source_', TEMPLATE, 'Remove the unused disk.'),
   'template-delete': open('template', 'Remove', TEMPLATE, '`roll` creates it again.'),

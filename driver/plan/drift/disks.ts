@@ -81,6 +81,7 @@ function isOwnedByVm({ volume, user }: LiveDisk): boolean {
 }
 
 function ofDataDisk(sides: Sides, disk: LiveDisk): ManualChange | undefined {
+  if (disk.isOwnerUnreachable) return unreachableHolder(disk);
   if (isOwnedByVm(disk)) {
     // The holder cannot make room for the disk while it has the earlier one attached.
     const { config = {} } = disk.holder ?? {};
@@ -91,6 +92,20 @@ function ofDataDisk(sides: Sides, disk: LiveDisk): ManualChange | undefined {
   const held = ofHolder(disk, disk.volume);
   // A node must not start without its disk, and no two VMs may have it.
   return held?.action === 'holder-attach' ? held : (detached(sides, disk.user, disk.volume, disk.attached) ?? held);
+}
+
+/** A holder never runs, so it can leave a host that may return. If that is the node's host, too, the host has its own finding. */
+function unreachableHolder({ user, owner, volume }: LiveDisk): ManualChange | undefined {
+  if (!owner || owner.node === user.host) return undefined;
+  const [{ node, host }, name] = [user, diskHolderName(user)];
+  const message = `${node} cannot get a new VM, because VM ${owner.vmid} (${name}), which keeps its data disk (${volume}), is on the host ${owner.node}, which does not answer.`;
+  const move = [
+    'mv',
+    `/etc/pve/nodes/${owner.node}/qemu-server/${owner.vmid}.conf`,
+    `/etc/pve/nodes/${host}/qemu-server/`,
+  ];
+  const undo = onHost('move that VM, which changes no disk', host, move);
+  return changeBy('holder-unreachable', { node, of: 'disk', setting: name }, message, { undo });
 }
 
 function unprotected({ live }: Sides, { user, volume = '', earlier, obstacle }: LiveDisk): ManualChange {

@@ -19,6 +19,8 @@ export interface LiveDisk {
   volume: string | undefined;
   /** The VM with the id in the name of that volume. */
   owner?: ProxmoxRow | undefined;
+  /** That VM is on a host that does not answer, so nothing else is known about the disk. */
+  isOwnerUnreachable?: true;
   exists: boolean;
   /** The copy that the holder has of a disk which the node's VM owns. */
   earlier?: string;
@@ -43,8 +45,11 @@ export async function readDisks(
   for (const user of eachDisk(node)) {
     const attached = fileIn(config?.[keyOf(user)]);
     const volume = recorded[user.slot];
-    // A holder on a host that is offline cannot be read.
-    if (rows.some(({ vmid, status }) => vmid === volumeOwnerId(attached ?? volume) && status === undefined)) continue;
+    const owner = rows.find(({ vmid }) => vmid === volumeOwnerId(attached ?? volume));
+    if (owner && owner.status === undefined) {
+      disks.push({ user, attached, volume: attached ?? volume, exists: true, owner, isOwnerUnreachable: true });
+      continue;
+    }
     const custody = await readCustody(api, user, { rows, config: config ?? NO_VM });
     // Without an answer, nothing is reported about the disk. A holder with a wrong volume is reported like any other.
     if (custody.is === 'unknown' && (custody.error instanceof ProxmoxError || !custody.holder)) throw custody.error;

@@ -104,6 +104,7 @@ export const IN_PROXMOX: Record<ActionId, Act> = {
   'holder-retag': onHolder('set ID --tags mine', 'set ID --delete tags'),
   'holder-delete': (scene) => scene.qm(scene.holder(), 'set ID --protection 0', 'destroy ID'),
   'holder-migrate': (scene) => scene.migrateHolder(scene.holder()),
+  'holder-unreachable': (scene) => scene.strandHolder(scene.holder()),
   'template-clone': (scene) =>
     scene.random.chance(0.5)
       ? scene.qm(scene.template(), `clone ID ${scene.freeId()} --full 1`)

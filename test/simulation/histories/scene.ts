@@ -201,6 +201,14 @@ export class Scene {
     );
   }
 
+  /** Its disk is shared, and it goes to a host without nodes, which is then switched off. */
+  async strandHolder(holder: Vm): Promise<void> {
+    const isShared = this.proxmox.site.volumes.storage(this.storageOf(holder, 'unused0')).shared;
+    const host = this.one(this.stack.hosts.filter((one) => isShared && this.nodesOn(one).length === 0));
+    await this.qm(holder, `migrate ID ${host}`);
+    await this.powerHost(host, 'shutdown');
+  }
+
   async moveTemplate(template: Vm, flags = ''): Promise<void> {
     await this.qm(template, `disk move ID scsi0 ${this.otherStorage(template, 'scsi0')}${flags}`);
     if (flags !== '') return;

@@ -5,7 +5,7 @@ import { checkSaving } from '../../../dataDisk/ownedDisk.js';
 import { PreconditionFailed } from '../../../runtime/errors.js';
 import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
 import { person } from '../../../runtime/findings/ways.js';
-import { capitalized } from '../../../runtime/words.js';
+import { capitalized, ended } from '../../../runtime/words.js';
 import { replacesVm } from '../../action.js';
 import type { NodeChange } from '../../request.js';
 import { planKeepsDisk } from './plannedFate.js';
@@ -17,7 +17,7 @@ export async function dataDiskFindings(api: Api, cluster: string, changes: NodeC
   const found = changes.map(async (change): Promise<Finding[]> => {
     const { name: node, vmId, vmHost, host = '', dataSlots } = change;
     const user = { cluster, node, vmId, host: vmHost ?? host, slots: dataSlots };
-    const problem = await findProblem(api, user, change).catch(ignoreProxmoxError);
+    const problem = await findProblem(api, user, change).catch((error: unknown) => unreadDisk(node, error));
     if (!problem) return [];
     const { message, next = '' } = problem;
     const way = problem instanceof HasSnapshots ? problem.way : person(capitalized(next));
@@ -37,6 +37,16 @@ async function findProblem(api: Api, user: DiskUser, change: NodeChange): Promis
     if (error instanceof PreconditionFailed) return error;
     throw error;
   }
+}
+
+/** What cannot be read now would stop the run at this node. A VM that is gone, and a token that may only read, are no such case. */
+function unreadDisk(node: string, error: unknown): PreconditionFailed | undefined {
+  if (!(error instanceof ProxmoxError)) throw error;
+  if (error.status === 403 || error.message.includes('does not exist')) return undefined;
+  return new PreconditionFailed({
+    message: `${node} keeps its VM, because Proxmox does not show whether its data disk would outlive that: ${ended(error.message)}`,
+    remedy: { fix: 'bring that host or storage back' },
+  });
 }
 
 /** A VM or host that does not answer has its own finding. */

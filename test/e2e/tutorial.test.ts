@@ -122,12 +122,12 @@ describe('what a new user reads at a terminal of 80 columns', () => {
     assert.match(output, /home-ctrl-1[^]*home-work-1/);
   });
 
-  reads('sees a node rolled back when its new VM does not start', 'rolled-back-rollout', async () => {
+  reads('sees a node rolled back when its new VM has the wrong kubelet', 'rolled-back-rollout', async () => {
     const { faults } = engine.lab;
     const before = generations(engine);
     await type('npx prox-ops roll --nodes home-ctrl-1', 0, [YES]);
     assert.deepEqual([talosVersions(engine)['home-ctrl-1'], generations(engine)], [NEW, before]);
-    faults.set('start-fails', WORKER);
+    faults.set('wrong-kubelet-version', WORKER);
     await type('npx prox-ops roll --strategy replace', 3, [YES, [/rolling back/, () => faults.clear()]]);
     await type('npx prox-ops status');
     assert.equal(talosVersions(engine)[WORKER], OLD);

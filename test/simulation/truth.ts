@@ -302,9 +302,8 @@ export class Truth {
   private checkRollback(vm: Vm): void {
     const old = this.world.plan.nodes.find(({ name }) => name === vm.name)?.release.talos;
     if (vm.release.talos === old || !vm.node || this.rollback === 'requested') return;
-    const mayRollBack = vm.wasBroken === true || (vm.unclear === true && vm.returned !== true);
     if (this.rollback === 'manual') this.violate(`${vm.name} lost its new release, although rollbacks are manual`);
-    else if (!mayRollBack && this.world.machines.serves(vm.name))
+    else if (vm.wasBroken !== true && this.world.machines.serves(vm.name))
       this.violate(`${vm.name} had its new release already, and lost it although it is healthy`);
   }
 
@@ -313,7 +312,6 @@ export class Truth {
     const { api, plan, linstor, machines } = this.world;
     if (api.at(LEASE)?.spec.holderIdentity) return;
     for (const node of this.lastChecks.keys()) this.released.add(node);
-    for (const vm of machines.vms.values()) if (vm.node && machines.serves(vm.node.name)) vm.returned = true;
     for (const { name } of plan.nodes)
       if (this.isCordoned(name)) this.violate(`the rollout lease is free, but ${name} is still cordoned`);
     for (const { name, nextBoot } of machines.vms.values())

@@ -42,6 +42,11 @@ const NO_SCHEMATIC = /failed to (?:create|update) schematic:?\s*([^]*)/;
 /** The Proxmox provider lets the host ask for the size of an image, and then download it. */
 const NO_IMAGE = /(?:error in GetQueryURLMetadata|Could not download file '[^']*', unexpected error): ([^]*)/;
 
+/** Whether the error of the Talos provider says that the machine has got its configuration, and has found it invalid. */
+export function isRejectedByTalos(message: string): boolean {
+  return message.includes('rpc error: code = InvalidArgument');
+}
+
 /** The providers' errors name neither the image factory, nor who has asked it. */
 function withImageAdvice(message: string): string {
   const schematic = NO_SCHEMATIC.exec(message)?.[1];

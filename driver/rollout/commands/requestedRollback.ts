@@ -2,7 +2,6 @@ import type { ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { hasPendingInstallation } from '@prox-ops/operations/methods/inPlace/bootEntry';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
-import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
 import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { onError } from '@prox-ops/operations/runtime/errors';
@@ -73,15 +72,10 @@ export async function rollBackOnRequest(
   const { methodWith, from, replacement } = await methodFor(options, name, way, plan);
   const needsTemplates = Boolean(replacement?.prepare.length);
   const replaces = replacement !== undefined;
-  const rollback = {
-    atFault: false,
-    manual: true,
-    obstacle: await noWayBack(stack, name, to, replaces ? 'roll back' : 'finish'),
-  };
-  const { action, reason = '' } = decideRecovery(name, { cause: 'rollback', machine: 'changed', rollback });
-  if (action === 'refuse')
+  const obstacle = await noWayBack(stack, name, to, replaces ? 'roll back' : 'finish');
+  if (obstacle !== undefined)
     throw new Blocked(
-      `${name} cannot be rolled back. ${reason} See ${packagePath('docs/control-planes.md')}#a-newer-etcd`,
+      `${name} cannot be rolled back. ${obstacle} See ${packagePath('docs/control-planes.md')}#a-newer-etcd`,
     );
   const ofFactory = release.schematic !== undefined && !isOwnInstaller(release.schematic);
   if (ofFactory && release.schematic !== wantedSchematics(state)[config.nodes[name]?.variant ?? ''])

@@ -4,6 +4,7 @@ import { discardNewVm } from '@prox-ops/operations/lifecycle/withoutApi';
 import { cordonIfRegistered } from '@prox-ops/operations/node/cordon';
 import { replacesVm } from '@prox-ops/operations/preflight/action';
 import type { NodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
+import { STOPPED } from '@prox-ops/operations/procedure/changeNodes';
 import type { ChangeProgress } from '@prox-ops/operations/procedure/recovery';
 import {
   driverSteps,
@@ -104,7 +105,21 @@ export class Replacement extends Restorable {
   }
 
   change(): Promise<void> {
-    return (this.batch.update ??= this.update(this.batch.members, this.options.signal));
+    return (this.batch.update ??= this.updateUntilStopped(this.batch.members));
+  }
+
+  /** Ctrl-C ends the update only while a node can still keep its VM. Later, another update would have to finish the same work. */
+  private async updateUntilStopped(members: Replacement[]): Promise<void> {
+    const { signal, log } = this.options;
+    const controller = new AbortController();
+    const stop = (): void => {
+      if (members.some((one) => !one.hasNoOldVm() && !one.tracker.begun.includes('delete VM')))
+        return controller.abort();
+      for (const { name } of members)
+        log.progress(`${STOPPED} This node is finished first. Its machine is changed already.`, name);
+    };
+    signal.addEventListener('abort', stop);
+    await this.update(members, controller.signal).finally(() => signal.removeEventListener('abort', stop));
   }
 
   override async join(): Promise<void> {

@@ -1,6 +1,11 @@
 import { isWithoutApi } from '@prox-ops/operations/lifecycle/withoutApi';
+import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
+import { findOutsideCause, staysUnreachableAlone } from '@prox-ops/operations/node/ownFault';
+import { messageOf } from '@prox-ops/operations/runtime/errors';
+import type { Step } from '@prox-ops/operations/step/step';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { changeNodes, type Ending, type ChangeMethod, type Rollback } from '@prox-ops/operations/procedure/changeNodes';
+import type { RollbackFacts } from '@prox-ops/operations/procedure/recovery';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract/contract';
 import { named, sentence } from '@prox-ops/operations/runtime/words';
@@ -8,6 +13,7 @@ import { noNewVm, whyNoDisk } from '../../../config/nodes/images';
 import { planCluster } from '../../../config/plan';
 import type { SlotChoice } from '../../../config/releases/slots';
 import type { Slot } from '../../../config/schema';
+import { isRejectedByTalos } from '../../engine/pulumi/engineFailure';
 import type { PlannedNode } from '../../plan/rollPlan';
 import type { Phase } from '../../run/phases';
 import { type StackFileEdit, filePorts, slotEdits, stackConfig, stackFileOf } from '../../stack/stackFile';
@@ -51,14 +57,14 @@ export function withRollback(
   node: PlannedNode,
   reverse: Reverse,
 ): ChangeMethod {
-  method.planRollback = (failed) => planRollback(forRollback(options), node, failed, reverse);
+  method.planRollback = (failed, error) => planRollback(forRollback(options), node, { failed, error }, reverse);
   return method;
 }
 
 async function planRollback(
   options: NodeUpdateOptions,
   node: PlannedNode,
-  failed: Phase | undefined,
+  failure: Failure,
   reverse: Reverse,
 ): Promise<Rollback> {
   const { stack } = options;
@@ -68,13 +74,10 @@ async function planRollback(
   // In the plan of a resumed run, its VM has the new release already. After a manual change, the state is behind.
   const release = node.isChangedManually ? node.ran : joined;
   const steps = new NodeSteps(inputs, stepOptions(options, name));
-  const withoutApi =
-    !lease && failed === 'join' && (await steps.withoutLease('roll back', isWithoutApi).catch(() => false));
-  const facts = {
-    atFault: withoutApi || Boolean(lease?.inProgress.find((one) => one.node === name)?.fault),
-    manual: config.rollout.rollback === 'manual',
-  };
-  const impossible = (obstacle: string): Rollback => ({ ...facts, obstacle, run: () => Promise.resolve('refused') });
+  const { withoutApi = false, ...evidence } = await findEvidence(steps, lease, failure);
+  const facts = { ...evidence, manual: config.rollout.rollback === 'manual' };
+  const notNow = (obstacle: string): Rollback => ({ ...facts, obstacle, run: () => Promise.resolve('refused') });
+  const impossible = (obstacle: string): Rollback => ({ ...notNow(obstacle), isImpossible: true });
   if (!release) return impossible('It ran no release before.');
   const found = wayBackTo(config, name, release);
   const way = typeof found !== 'string' && (found.write || found.slot !== planned.slot) ? found : undefined;
@@ -83,14 +86,44 @@ async function planRollback(
     return impossible(typeof found === 'string' ? sentence(found) : 'Its release is the same as before.');
   // While the only control plane is replaced, there is no API that could answer.
   if (!lease && planCluster(config).controlPlanes.length > 1)
-    return impossible(`The Kubernetes API does not answer, so ${name} may be healthy.`);
+    return notNow(`The Kubernetes API does not answer, so ${name} may be healthy.`);
   const slot = way?.slot ?? planned.slot;
   const method = reverse(options, { slot, release, withoutApi });
-  if (typeof method === 'string') return impossible(method);
+  if (typeof method === 'string') return notNow(method);
   const noDisk = whyNoDisk(way?.config ?? config, { slot, variant: planned.variant });
-  if (noDisk && method instanceof Replacement) return impossible(noNewVm(name, noDisk));
+  if (noDisk && method instanceof Replacement) return notNow(noNewVm(name, noDisk));
   const obstacle = await noWayBack(stack, name, release.talos, method instanceof Replacement ? 'roll back' : 'finish');
-  return { ...facts, obstacle, run: (why) => rollBack(options, method, { way, from: to, to: release.talos, why }) };
+  if (obstacle !== undefined) return impossible(obstacle);
+  return { ...facts, run: (why) => rollBack(options, method, { way, from: to, to: release.talos, why }) };
+}
+
+interface Failure {
+  failed: Phase | undefined;
+  error: unknown;
+}
+
+interface Evidence extends Pick<RollbackFacts, 'atFault' | 'outsideCause'> {
+  /** See `isWithoutApi`. */
+  withoutApi?: boolean;
+}
+
+/**
+ * Whether anything shows that the new release is at fault. The steps record that in the lease, so the machine is asked only where no step
+ * could: before it has its configuration, and without a Kubernetes API. A question without an answer shows nothing.
+ */
+async function findEvidence(
+  steps: NodeSteps,
+  lease: RolloutLease | undefined,
+  { failed, error }: Failure,
+): Promise<Evidence> {
+  const ask = <T>(question: (step: Step) => Promise<T>): Promise<T | undefined> =>
+    steps.withoutLease('join', question).catch(() => undefined);
+  if (failed === 'configure')
+    return { atFault: isRejectedByTalos(messageOf(error)) || (await ask(staysUnreachableAlone)) === true };
+  if (lease) return { atFault: lease.inProgress.some(({ node, fault }) => node === steps.inputs.node.name && fault) };
+  if (failed !== 'join' || !(await ask(isWithoutApi))) return { atFault: false };
+  const outsideCause = await ask(findOutsideCause);
+  return outsideCause === undefined ? { atFault: true, withoutApi: true } : { atFault: false, outsideCause };
 }
 
 /**

@@ -21,7 +21,8 @@ import { assertEtcdCanSpare, otherControlPlanes } from './onlyControlPlane.js';
 import { rebootMachine } from '../node/reboots.js';
 import { restartStalePods } from './staleWatchers.js';
 import { saveAndHandOver, saveIfEtcdAnswers } from './beforeChange.js';
-import { fenced, recordProgress } from '../lease/rolloutLease.js';
+import { fenced } from '../lease/rolloutLease.js';
+import { blame } from '../node/ownFault.js';
 import { ended } from '../runtime/words.js';
 import { serviceStates } from '../cluster/timeoutReasons.js';
 
@@ -193,9 +194,9 @@ async function awaitVoter(step: Step, pendingRestore: boolean): Promise<Record<s
     return { done: { etcd: `voter ${member.id}` } };
   };
   const onTimeout = async ({ waiting, seconds }: WaitTimeout): Promise<never> => {
-    if (pendingRestore && (await areOthersHealthy(step))) await recordProgress(step, { fault: waiting });
     const message = `Its etcd member was not a healthy voter within ${seconds} s (rollout.etcdTimeout): ${ended(waiting)}`;
-    throw new PreconditionFailed({ message });
+    const failure = new PreconditionFailed({ message });
+    throw pendingRestore && (await areOthersHealthy(step)) ? await blame(step, failure, waiting) : failure;
   };
   return waitFor(step, { timeout: step.settings.etcdTimeout, look, onTimeout });
 }

@@ -62,7 +62,7 @@ export interface NodeInProgress {
   wantsNewVm?: boolean;
   /** The way back from a change of its settings. Written before its machine is changed. */
   undo?: Undo;
-  /** Failures of the node itself after its join. Only then may it be rolled back automatically. */
+  /** What its last step has found wrong with the node itself. Only then may it be rolled back automatically. */
   fault?: string;
 }
 

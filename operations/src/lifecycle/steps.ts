@@ -6,6 +6,7 @@ import { awaitLastingHealth } from '../checks/watch.js';
 import { rejoinLinstor, undoEvacuation } from '../storageSteps/linstor/join.js';
 import { cordonedByUs } from '../cluster/nodes.js';
 import { absentNodes, excusedNodes } from '../node/brokenNodes.js';
+import { blame } from '../node/ownFault.js';
 import { readNode, uncordon } from '../node/cordon.js';
 import { drainNode } from '../drain/drain.js';
 import { hasLeftEtcd, leaveEtcd, rejoinEtcd } from '../etcd/etcd.js';
@@ -146,6 +147,7 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
     const act = async (): Promise<void> => {
       const { wantsNewVm = nodeInRun(step.node.name, step.deps.env).isRequested } = step.ctx;
       if (wantsNewVm && !lease.progress.wantsNewVm) await recordProgress(step, { wantsNewVm });
+      await forgetFault(step, lease);
       if (lease.wasInService) steps = await stepsUpTo(step, stepName);
       for (const { leave: next } of steps) await next(step, lease);
     };
@@ -201,8 +203,10 @@ export async function join(
   return withStepError(entryOf(stepName).joining, inputs, run, AGAIN, async (step) => {
     const pendingRestore = await isPendingRestore(step);
     if (!pendingRestore) return { act: () => ACTIONS[stepName].join(step, false), undo: () => MACHINE_KEPT };
-    const { progress } = await acquireLease(step);
+    const lease = await acquireLease(step);
+    const { progress } = lease;
     const act = async (): Promise<JoinResult> => {
+      await forgetFault(step, lease);
       // It has its new VM, or returns with its old one because the user has aborted.
       if (progress.wantsNewVm) await recordProgress(step, { wantsNewVm: false });
       if (stepName === STEP.NodeReady) await restoreFirewallFirst(step, progress.memberships);
@@ -217,11 +221,13 @@ export async function join(
       }
       return ACTIONS[stepName].join(step, true);
     };
-
-    // If its storage does not return, another replacement would only move more data.
-    const or = USES_DATA.includes(stepName) ? undefined : 'roll back';
-    return { act, undo: () => LEASE_HELD, next: { fix: FIX, or } };
+    return { act, undo: () => LEASE_HELD, next: { fix: FIX } };
   });
+}
+
+/** A fault counts only for the attempt that has found it. Otherwise any later failure would roll the node back. */
+async function forgetFault(step: Step, { progress }: HeldLease): Promise<void> {
+  if (progress.fault) await recordProgress(step, { fault: '' });
 }
 
 /** Gives a worker the taints of its inputs, and removes those of earlier inputs. @throws StepError. */
@@ -392,14 +398,10 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   return { checks: `${health.passed}/${health.total}`, ...(copied > 0 && { copied: String(copied) }) };
 }
 
-/**
- * Records the node's own faults in the lease: a node that is healthy itself is not rolled back. @throws
- * PreconditionFailed.
- */
+/** A node that is healthy itself is not rolled back. @throws PreconditionFailed. */
 async function unhealthy(step: Step, health: HealthReport): Promise<never> {
   const { node, settings } = step;
   const fault = ownFaults(health, node.name);
-  await recordProgress(step, { fault });
   const failed = health.checks.flatMap(({ id, result }) => (result.outcome === 'fail' ? [{ id, ...result }] : []));
   // The new release may be why a workload is not back. Only a person can decide that.
   const mayBeRelease = fault !== '' || failed.some(({ id }) => id === 'workloads');
@@ -410,7 +412,8 @@ async function unhealthy(step: Step, health: HealthReport): Promise<never> {
     ...(mayBeRelease ? { or: 'roll back' } : { note: `${node.name} itself is healthy, so do not roll it back` }),
     ...(await wayPastBrokenNodes(step, subjects)),
   };
-  throw new PreconditionFailed({ message, remedy });
+  const failure = new PreconditionFailed({ message, remedy });
+  throw fault === '' ? failure : await blame(step, failure, fault);
 }
 
 /**

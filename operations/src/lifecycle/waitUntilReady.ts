@@ -18,7 +18,8 @@ import { reportMissingVolumes } from '../storageSteps/dataDisks.js';
 import { readNode } from '../node/cordon.js';
 import { removeOutOfServiceTaint } from '../drain/outOfService.js';
 import { mayBeLearner } from '../etcd/etcd.js';
-import { fenced, recordProgress } from '../lease/rolloutLease.js';
+import { blame } from '../node/ownFault.js';
+import { fenced, requireLease } from '../lease/rolloutLease.js';
 import { onOtherMachine } from '../vm/plannedVm.js';
 import { counted, ended } from '../runtime/words.js';
 import { servicesIn, serviceStates } from '../cluster/timeoutReasons.js';
@@ -53,10 +54,9 @@ export async function joinReady(step: Step, isReturning: boolean): Promise<Recor
     if (isReturning) await waitForNetworkPlugins(step);
     return found;
   } catch (error) {
-    // A recorded fault allows a rollback. If another machine has taken the node's address, the release is not to blame.
-    if (isReturning && error instanceof PreconditionFailed && !(error instanceof NotAtItsAddress))
-      await recordProgress(step, { fault: error.found });
-    throw error;
+    // If another machine has taken the node's address, the release is not to blame.
+    const mayBeRelease = isReturning && error instanceof PreconditionFailed && !(error instanceof NotAtItsAddress);
+    throw mayBeRelease ? await blame(step, error) : error;
   }
 }
 
@@ -78,7 +78,13 @@ async function awaitMachine(step: Step, isReturning: boolean): Promise<Record<st
     } catch (error) {
       if (error instanceof WaitTimeout || error instanceof PreconditionFailed) await refuseMovedMachine(step);
       if (!(error instanceof WaitTimeout)) throw error;
-      if (slice === reboots) throw stalled(step, error.waiting, rebooted);
+      if (slice === reboots) {
+        // This computer may have been without a network. Once it reads the lease, it can also see the machine.
+        if (isReturning) await requireLease(step);
+        const last = isReturning ? await machine.look() : undefined;
+        if (last && 'done' in last) return last.done;
+        throw stalled(step, error.waiting, rebooted);
+      }
       if (await mayBeLearner(step))
         step.report(`the node is stuck (${error.waiting}), but is not rebooted while its etcd member may be a learner`);
       else await remediate(step, machine, error.waiting, ++rebooted);

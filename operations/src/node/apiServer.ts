@@ -12,7 +12,8 @@ import { Downloads } from './downloads.js';
 import type { PollResult, WaitTimeout } from '../runtime/time/waiting.js';
 import { expectWithin, waitFor, type Step } from '../step/step.js';
 import { readNode } from './cordon.js';
-import { fenced, recordProgress } from '../lease/rolloutLease.js';
+import { fenced } from '../lease/rolloutLease.js';
+import { blame } from './ownFault.js';
 import { moveVip } from './vip.js';
 import { ended } from '../runtime/words.js';
 import { talosConditions } from '../cluster/timeoutReasons.js';
@@ -79,7 +80,10 @@ export async function awaitApiServer(step: Step, holdsLease: boolean, giveUp?: (
     return why === undefined ? { done: undefined } : { waiting: `its API server is not ready (${why})` };
   };
   const onTimeout = async ({ waiting, seconds }: WaitTimeout): Promise<never> => {
-    if (holdsLease && (await isOwnFault(step))) await recordProgress(step, { fault: waiting });
+    const failure = new PreconditionFailed({
+      message: `The API server and the static pods of ${node.name} were not ready within ${seconds} s (rollout.nodeReadyTimeout): ${ended(waiting)}`,
+    });
+    throw holdsLease && (await isOwnFault(step)) ? await blame(step, failure, waiting) : failure;
     throw new PreconditionFailed({
       message: `The API server and the static pods of ${node.name} were not ready within ${seconds} s (rollout.nodeReadyTimeout): ${ended(waiting)}`,
     });

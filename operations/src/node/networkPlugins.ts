@@ -54,7 +54,7 @@ export async function waitForNetworkPlugins(step: Step): Promise<void> {
       look().catch(onError([KubernetesUnreachable], () => ({ waiting: 'the Kubernetes API does not answer yet' }))),
     failure: `${node.name} gets no pods, because its network plugins did not start`,
     setting: 'rollout.healthTimeout',
-    remedy: () => ({ fix: FIX, or: 'roll back', accept: ['continue without it', subjects] }),
+    remedy: () => ({ fix: FIX, accept: ['continue without it', subjects] }),
   });
 }
 

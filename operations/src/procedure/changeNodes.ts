@@ -2,7 +2,7 @@ import { messageOf, StepError } from '../runtime/errors.js';
 import {
   decideRecovery,
   notRolledBack,
-  rollbackMayHelp,
+  whyNoRollback,
   type RecoveryDecision,
   type RecoveryFacts,
   type ChangeProgress,
@@ -33,10 +33,12 @@ export interface ChangeMethod {
   record?: () => Promise<void>;
   inspect(): Promise<ChangeProgress>;
   /** Changes nothing. Absent if there is no previous release. */
-  planRollback?: (failed: ChangeProgress['failed']) => Promise<Rollback>;
+  planRollback?: (failed: ChangeProgress['failed'], error: unknown) => Promise<Rollback>;
 }
 
 export interface Rollback extends RollbackFacts {
+  /** The obstacle also stops the command `rollback`, so the advice leaves that out. */
+  isImpossible?: boolean;
   /** Runs the procedure again, with the previous release. */
   run: (why: string) => Promise<Ending>;
 }
@@ -58,7 +60,7 @@ export interface Run {
   isLocked?: (error: unknown) => Promise<boolean>;
 }
 
-const STOPPED = 'The change was stopped on request.';
+export const STOPPED = 'The change was stopped on request.';
 
 /**
  * All nodes of a batch finish one stage before the next begins. Otherwise, a pod could move to another node of the batch and
@@ -66,14 +68,17 @@ const STOPPED = 'The change was stopped on request.';
  */
 const BATCH_STAGES = ['check', 'cordon', 'leave'] as const;
 
-/** A node that has begun to leave. */
-interface Open {
+/** A node that has begun to leave, and has not ended yet. */
+interface Attempt {
   method: ChangeMethod;
-  /** Undefined while all goes well. */
+  /** Why it does not simply continue. Undefined while all goes well. */
   cause?: RecoveryFacts['cause'];
   error?: unknown;
-  /** Its change has failed on the machine, whose logs may show why. */
-  hasEvidence?: boolean;
+}
+
+/** The same, with what the recovery table says about it. */
+interface Decided extends Attempt, RecoveryDecision {
+  progress?: ChangeProgress;
 }
 
 /** Changes a batch of nodes, which is usually one. Failures are reported, not thrown. */
@@ -86,19 +91,19 @@ export async function changeNodes(batch: ChangeMethod[], run: Run): Promise<Endi
  * @returns undefined if all machines are changed. The lease then names the nodes until `returnToService`.
  */
 export async function takeOutOfService(batch: ChangeMethod[], run: Run): Promise<Ending | undefined> {
-  const open = new Map<ChangeMethod, Open>();
+  const begun = new Map<ChangeMethod, Attempt>();
   for (const stage of batch.length > 1 ? BATCH_STAGES : (['leave'] as const))
     for (const method of batch) {
-      if (!open.has(method)) run.started?.(method.name);
+      if (!begun.has(method)) run.started?.(method.name);
       const node = await attempt(method, () => method[stage]?.());
-      open.set(method, node);
-      if (node.cause || run.signal?.aborted) {
-        const why = node.cause ? `${method.name} of the same batch could not be drained.` : STOPPED;
-        return conclude(
-          [...open.values()].map((one): Open => ({ cause: 'stop', error: why, ...one })),
-          run,
-        );
-      }
+      begun.set(method, node);
+      if (!node.cause && !run.signal?.aborted) continue;
+      // A node that has not failed itself is stopped with the others.
+      const why = node.cause ? `${method.name} of the same batch could not be drained.` : STOPPED;
+      const stopped = [...begun.values()].map((one): Attempt =>
+        one.cause ? one : { ...one, cause: 'stop', error: why },
+      );
+      return conclude(stopped, run);
     }
   const changed = await Promise.all(batch.map((method) => attempt(method, () => method.change?.())));
   return changed.some(({ cause }) => cause) ? conclude(changed, run) : undefined;
@@ -113,91 +118,106 @@ export function returnToService(batch: ChangeMethod[], run: Run, cause?: 'resume
 }
 
 /** Restores unchanged nodes, lets changed ones join, then holds or rolls back those that have failed. */
-async function conclude(open: Open[], run: Run): Promise<Ending> {
-  const decided: (Open & RecoveryDecision)[] = [];
-  for (const node of open) decided.push({ ...node, ...(await decide(node, run)) });
-  const due = (wanted: RecoveryDecision['action']): (Open & RecoveryDecision)[] =>
-    decided.filter(({ action }) => action === wanted);
+async function conclude(nodes: Attempt[], run: Run): Promise<Ending> {
+  const decided: Decided[] = [];
+  for (const node of nodes) decided.push(await decide(node, run));
+  const due = (...actions: Decided['action'][]): Decided[] => decided.filter(({ action }) => actions.includes(action));
   const endings: Ending[] = [];
-  const end = ({ method, error }: Open, ending: Ending, ...more: (string | undefined)[]): void => {
-    const why = error === undefined ? undefined : (ending === 'restored' ? afterRestore : messageOf)(error);
-    endings.push(ending);
-    run.ended(method.name, ending, [why, ...more].filter(Boolean).join('\n') || undefined, error);
-  };
 
-  for (const node of due('refuse')) end(node, (await run.isLocked?.(node.error)) ? 'locked' : 'refused');
+  for (const node of due('refuse'))
+    endings.push(end(node, (await run.isLocked?.(node.error)) ? 'locked' : 'refused', run));
+  for (const node of due('restore').reverse()) endings.push(await restore(node, run));
 
-  const restore = async (node: Open): Promise<void> => {
-    if (node.hasEvidence) await run.keepEvidence?.(node.method.name);
-    run.report('returning the node to service', node.method.name);
-    const { cause, error } = await attempt(node.method, () => node.method.restore());
-    // The steps do not know that the node has kept its release.
-    if (cause)
-      end(
-        node,
-        'unfinished',
-        `The node could not be returned to service. ${messageOf(stoppedStep(error)?.with({ next: 'resume', or: undefined }) ?? error)}`,
-      );
-    else end(node, 'restored');
-  };
-  for (const node of due('restore').reverse()) await restore(node);
-
-  const failed: (Open & Partial<RecoveryDecision>)[] = due('hold');
-  for (const { method, error, reason } of due('finish')) {
-    if (error !== undefined && reason !== undefined)
-      run.report(`${ended(reasonOf(error))} This node is finished first. ${reason}`, method.name);
-    const node = await attempt(method, () => method.join().then(method.record));
-    if (!node.cause) end(node, 'changed');
-    else {
-      const next = method.isReversible === true ? await decide(node, run) : undefined;
-      if (next?.action === 'restore') await restore({ ...node, hasEvidence: next.hasEvidence === true });
-      else failed.push(node);
-    }
+  const failed = due('hold', 'roll back');
+  for (const node of due('finish')) {
+    const failure = await finish(node, run);
+    if (!failure) endings.push(end({ method: node.method }, 'changed', run));
+    else if (failure.action === 'restore') endings.push(await restore(failure, run));
+    else failed.push(failure);
   }
 
   const othersOut = failed.length > 1 || endings.includes('unfinished');
-  for (const node of failed) end(node, 'unfinished', node.reason);
-  for (const node of failed.filter(({ cause }) => cause === 'failure'))
-    endings[endings.indexOf('unfinished')] = await rollBackOrHold(node, othersOut, run);
-
+  for (const node of failed) endings.push(await rollBackOrHold(node, othersOut, run));
   return WORST_FIRST.find((ending) => endings.includes(ending)) ?? 'changed';
 }
 
-/** Never a rollback: that waits until the other nodes of the batch are back. */
-async function decide({ method, cause }: Open, { signal }: Run): Promise<RecoveryDecision & Partial<Open>> {
-  if (cause === undefined) return { action: 'finish' };
-  try {
-    const progress = { ...(await method.inspect()), isReversible: method.isReversible };
-    if (cause === 'failure' && signal?.aborted)
-      return { ...decideRecovery(method.name, { ...progress, cause: 'stop' }), error: STOPPED };
-    const hasEvidence = cause === 'failure' && progress.machine === 'changed' && method.keepsLogs !== true;
-    return { ...decideRecovery(method.name, { ...progress, cause }), hasEvidence };
-  } catch (error) {
-    // What cannot be decided counts as unsafe.
-    return { action: 'hold', cause: 'stop', reason: messageOf(error) };
-  }
-}
-
-async function rollBackOrHold({ method, error }: Open, othersOut: boolean, run: Run): Promise<Ending> {
+/** Asks the method how far the change has come, and the recovery table what follows. */
+async function decide(node: Attempt, { signal }: Pick<Run, 'signal'>): Promise<Decided> {
+  const { method, cause } = node;
+  if (cause === undefined) return { method, action: 'finish' };
+  // After Ctrl-C, a failure is taken for its effect.
+  const known =
+    cause === 'failure' && signal?.aborted ? { cause: 'stop' as const, error: STOPPED } : { ...node, cause };
   try {
     const progress = await method.inspect();
-    if (!method.planRollback || !rollbackMayHelp(progress.failed)) return 'unfinished';
-    const rollback = await method.planRollback(progress.failed);
-    const { action, reason } = decideRecovery(method.name, { ...progress, cause: 'failure', othersOut, rollback });
-    if (reason !== undefined) run.report(reason, method.name);
-    if (action !== 'roll back') return 'unfinished';
-    // A VM that could not be created has not run.
-    if (progress.failed !== 'create VM') await run.keepEvidence?.(method.name);
-    const ending = await rollback.run(reasonOf(error));
-    if (ending !== 'refused' && ending !== 'locked') return ending === 'changed' ? 'rolled back' : ending;
-    run.report(notRolledBack('The rollback could not start.'), method.name);
-  } catch (trouble) {
-    run.report(notRolledBack(messageOf(trouble)), method.name);
+    const facts = { ...progress, cause: known.cause, isReversible: method.isReversible };
+    return { method, ...known, progress, ...decideRecovery(method.name, facts) };
+  } catch (error) {
+    // What cannot be decided counts as unsafe.
+    return { ...node, action: 'hold', reason: messageOf(error) };
   }
-  return 'unfinished';
 }
 
-async function attempt(method: ChangeMethod, act: () => Promise<void> | undefined): Promise<Open> {
+/** Returns a node to service as it was. */
+async function restore(node: Decided, run: Run): Promise<Ending> {
+  const { method, cause, progress } = node;
+  const losesLogs = cause === 'failure' && progress?.machine === 'changed' && method.keepsLogs !== true;
+  if (losesLogs) await run.keepEvidence?.(method.name);
+  run.report('returning the node to service', method.name);
+  const restoring = await attempt(method, () => method.restore());
+  if (!restoring.cause) return end(node, 'restored', run);
+  // The steps do not know that the node has kept its release.
+  const trouble = stoppedStep(restoring.error)?.with({ next: 'resume', or: undefined }) ?? restoring.error;
+  return end(node, 'unfinished', run, `The node could not be returned to service. ${messageOf(trouble)}`);
+}
+
+/** Lets a changed node join. @returns undefined if it has, and otherwise what follows its failure. */
+async function finish({ method, error, reason }: Decided, run: Run): Promise<Decided | undefined> {
+  if (error !== undefined && reason !== undefined)
+    run.report(`${ended(reasonOf(error))} This node is finished first. ${reason}`, method.name);
+  const joining = await attempt(method, () => method.join().then(method.record));
+  if (!joining.cause) return undefined;
+  // Ctrl-C does not interrupt a join, so the failure is real.
+  const failure = await decide(joining, {});
+  const goesBack = failure.action === (method.isReversible ? 'restore' : 'roll back');
+  return goesBack ? failure : { ...joining, action: 'hold' };
+}
+
+/** Comes last, because a rollback needs the other nodes of the batch. */
+async function rollBackOrHold(node: Decided, othersOut: boolean, run: Run): Promise<Ending> {
+  const { method, error, action, reason, progress } = node;
+  const { name, planRollback } = method;
+  const hold = (why: string): Ending => {
+    run.report(notRolledBack(why), name);
+    return 'unfinished';
+  };
+  if (!planRollback) return end({ method, error: withoutRollbackAdvice(error) }, 'unfinished', run, reason);
+  if (action === 'hold') return end(node, 'unfinished', run, reason);
+
+  const rollback = await planRollback(progress?.failed, error).catch(messageOf);
+  const isImpossible = typeof rollback !== 'string' && rollback.isImpossible;
+  end({ method, error: isImpossible ? withoutRollbackAdvice(error) : error }, 'unfinished', run);
+  if (typeof rollback === 'string') return hold(rollback);
+  const why = whyNoRollback(name, rollback, othersOut);
+  if (why !== undefined) return hold(why);
+  try {
+    await run.keepEvidence?.(name);
+    const ending = await rollback.run(reasonOf(error));
+    if (ending === 'refused' || ending === 'locked') return hold('The rollback could not start.');
+    return ending === 'changed' ? 'rolled back' : ending;
+  } catch (trouble) {
+    return hold(messageOf(trouble));
+  }
+}
+
+/** Tells the run how a node has ended. @param more follows the text of its error. */
+function end({ method, error }: Attempt, ending: Ending, run: Run, more?: string): Ending {
+  const why = error === undefined ? undefined : (ending === 'restored' ? afterRestore : messageOf)(error);
+  run.ended(method.name, ending, [why, more].filter(Boolean).join('\n') || undefined, error);
+  return ending;
+}
+
+async function attempt(method: ChangeMethod, act: () => Promise<void> | undefined): Promise<Attempt> {
   try {
     await act();
     return { method };
@@ -209,6 +229,13 @@ async function attempt(method: ChangeMethod, act: () => Promise<void> | undefine
 /** The error of a step, whether it ran in this process or in an update of the engine. */
 function stoppedStep(error: unknown): StepError | undefined {
   return error instanceof StepError ? error : (error as { stopped?: StepError } | undefined)?.stopped;
+}
+
+/** A step does not know whether the node has a previous release, or is being rolled back already. */
+function withoutRollbackAdvice(error: unknown): unknown {
+  const stopped = stoppedStep(error);
+  const next = stopped?.facts.next;
+  return typeof next === 'object' && next.or === 'roll back' ? stopped?.with({ or: undefined }) : error;
 }
 
 /** Without state and remedy, which the recovery makes outdated. */

@@ -18,11 +18,13 @@ export interface ChangeProgress {
 }
 
 export interface RollbackFacts {
-  /** The checks have failed because of the node itself. */
+  /** There is evidence against the node itself. Where it has failed says nothing about that. */
   atFault: boolean;
+  /** What explains the failure instead, in sentences, if its error does not say that. */
+  outsideCause?: string | undefined;
   /** `rollout.rollback: manual` */
   manual: boolean;
-  /** Why it cannot get its previous release, in sentences. */
+  /** Why this run cannot give it its previous release, in sentences. */
   obstacle?: string | undefined;
 }
 
@@ -30,9 +32,9 @@ export interface RecoveryFacts extends ChangeProgress {
   /**
    * - failure: its method has thrown.
    * - stop: Ctrl-C, or something else failed, such as another node of its batch.
-   * - resume, abort, rollback: that command has found the node as it is.
+   * - resume, abort: that command has found the node as it is.
    */
-  cause: 'failure' | 'stop' | 'resume' | 'abort' | 'rollback';
+  cause: 'failure' | 'stop' | 'resume' | 'abort';
   /** What the run that resumes does next with the node: it continues the interrupted change, begins another, or removes it. */
   next?: 'same change' | 'other change' | 'removal' | undefined;
   /** The stack file has another machine configuration by now. The old one may be why the cluster is not healthy. */
@@ -41,10 +43,6 @@ export interface RecoveryFacts extends ChangeProgress {
   restoreFailed?: boolean;
   /** See `ChangeMethod`. */
   isReversible?: boolean | undefined;
-  /** Other nodes of its batch stay out of service. */
-  othersOut?: boolean;
-  /** Undefined: the change has no previous release, like a reboot. */
-  rollback?: RollbackFacts | undefined;
 }
 
 export interface RecoveryDecision {
@@ -52,19 +50,11 @@ export interface RecoveryDecision {
    * - refuse: change nothing.
    * - restore: return the node to service as it was.
    * - finish: continue its change to the end.
-   * - roll back: give it its previous release.
+   * - roll back: give it its previous release, unless `whyNoRollback` has a reason. Then it is held.
    * - hold: leave it as it is and keep the lease, so that no other node is touched.
    */
   action: 'refuse' | 'restore' | 'finish' | 'roll back' | 'hold';
   reason?: string | undefined;
-}
-
-/** Their steps record in the lease what is wrong with the node itself. */
-const KNOWS_FAULT: readonly (Phase | undefined)[] = ['join', 'etcd join', 'health'];
-
-/** Not the phases of storage: if that does not recover, another change would only move more data. */
-export function rollbackMayHelp(failed: Phase | undefined): boolean {
-  return failed === 'create VM' || failed === 'configure' || KNOWS_FAULT.includes(failed);
 }
 
 /** @param why in sentences. */
@@ -77,24 +67,9 @@ type Row = [applies: boolean | undefined, action: RecoveryDecision['action'], re
 
 /** What happens to a node whose change did not simply succeed. The first row that applies decides. */
 export function decideRecovery(node: string, facts: RecoveryFacts): RecoveryDecision {
-  const table = [
-    ...requestedRollbackRows(facts),
-    ...oldMachineRows(facts),
-    ...forwardRows(node, facts),
-    ...automaticRollbackRows(node, facts),
-  ];
+  const table = [...oldMachineRows(facts), ...forwardRows(node, facts)];
   const [, action = 'roll back', reason] = table.find(([applies]) => applies) ?? [];
   return { action, reason };
-}
-
-/** The user has run `rollback`. */
-function requestedRollbackRows({ cause, rollback }: RecoveryFacts): Row[] {
-  return [
-    // For example, etcd was upgraded, and the previous Talos could not read its data.
-    [cause === 'rollback' && rollback?.obstacle !== undefined, 'refuse', rollback?.obstacle],
-    // The user has judged the node, so it need not be at fault.
-    [cause === 'rollback', 'roll back'],
-  ];
 }
 
 /** Can the node return to service as it was, and should it? */
@@ -131,26 +106,23 @@ function forwardRows(node: string, { cause, machine, failed, onlyForwards }: Rec
     [machine === 'old', 'hold', noRestore],
     // The deletion has failed, but the VM is gone: someone else has deleted it. The next VM can be created.
     [failed === 'delete VM' && machine === 'changed', 'finish'],
+    // Proxmox has not deleted its VM, so the new release has never run.
+    [machine === 'deleting', 'hold'],
   ];
 }
 
-/** The changed node has failed. It is rolled back, unless one of these rows applies. */
-function automaticRollbackRows(node: string, { failed, othersOut, rollback }: RecoveryFacts): Row[] {
-  const { atFault, manual, obstacle } = rollback ?? {};
-  return [
-    // A reboot has no previous release, and no release repairs storage that does not recover.
-    [!rollback || !rollbackMayHelp(failed), 'hold'],
-    // A rollback is another change, and its checks need the other nodes.
-    [othersOut, 'hold', notRolledBack('Another node of its batch is out of service, too.')],
-    // For example, an application on another node fails the health checks. The previous release would fail them, too.
-    [
-      KNOWS_FAULT.includes(failed) && !atFault,
-      'hold',
-      notRolledBack(`Nothing shows that ${node} itself causes the failure.`),
-    ],
-    // The user wants to examine a failed node first.
-    [manual, 'hold', notRolledBack('The setting rollout.rollback is manual.')],
-    // The previous release cannot run here any more, for example because etcd was upgraded.
-    [obstacle !== undefined, 'hold', notRolledBack(obstacle ?? '')],
-  ];
+/** @param othersOut other nodes of its batch stay out of service. @returns undefined if the failed node is rolled back. */
+export function whyNoRollback(
+  node: string,
+  { atFault, outsideCause, manual, obstacle }: RollbackFacts,
+  othersOut: boolean,
+): string | undefined {
+  // A rollback is another change, and its checks need the other nodes.
+  if (othersOut) return 'Another node of its batch is out of service, too.';
+  // For example, Proxmox has missed a request, or an application on another node is down. The previous release would fail, too.
+  if (!atFault) return outsideCause ?? `Nothing shows that ${node} itself causes the failure.`;
+  // The user wants to examine a failed node first.
+  if (manual) return 'The setting rollout.rollback is manual.';
+  // The previous release cannot run here any more, for example because etcd was upgraded.
+  return obstacle;
 }

@@ -53,12 +53,12 @@ export function testFaults(cluster: RolloutCluster): void {
       assert.match(output, /shop\/api has 2 of 3/);
     });
 
-    it('start-fails: rolls the node back, and keeps it on its release', async () => {
+    it('wrong-kubelet-version: rolls the node back, and keeps it on its release', async () => {
       const { engine } = cluster;
       const node = 'k8s-work-2';
       const [before, old] = [generations(engine), talosVersions(engine)[node]];
       await cluster.releaseFor(node);
-      engine.lab.faults.set('start-fails', node);
+      engine.lab.faults.set('wrong-kubelet-version', node);
       const { finished } = await runUntil(
         engine,
         { type: 'rollback.started' },
@@ -68,7 +68,7 @@ export function testFaults(cluster: RolloutCluster): void {
         '--nodes',
         node,
       );
-      engine.lab.faults.clear('start-fails', node);
+      engine.lab.faults.clear('wrong-kubelet-version', node);
       const ended = await finished;
       assert.deepEqual([ended.code, outcomesOf(ended)], [3, { [node]: 'rolled back' }], ended.output);
       assert.equal(talosVersions(engine)[node], old);

@@ -3,15 +3,15 @@ import type { Fault } from '../../simulation/faults';
 import type { RollRequest } from '../../simulation/request';
 import { Scenario } from '../../simulation/scenario';
 
-const EXIT_CODES = { configured: 0, refused: 2, restored: 3, 'rolled back': 3, unfinished: 4 };
+const EXIT_CODES = { configured: 0, refused: 2, restored: 3, unfinished: 4 };
 type Outcomes = Record<string, keyof typeof EXIT_CODES>;
 
 const DRAINS: Outcomes = { drain: 'restored', evacuate: 'restored' };
 const NEW_VM: Outcomes = {
   'last check': 'restored',
   'delete VM': 'unfinished',
-  'create VM': 'rolled back',
-  configure: 'rolled back',
+  'create VM': 'unfinished',
+  configure: 'unfinished',
 };
 const RETURNS: Outcomes = { restore: 'unfinished', uncordon: 'unfinished', health: 'unfinished' };
 const JOINS: Outcomes = { join: 'unfinished', 'etcd join': 'unfinished', ...RETURNS };

@@ -89,7 +89,6 @@ export function vmProvider(world: World, process: Process, node: NodePlan, force
         await ask(`configure VM ${vmId}`, () => void (vm.uuid = smbios.uuid));
         await ask(`start VM ${vmId}`, () => machines.start(vm));
       } catch (error) {
-        vm.unclear = true;
         throw new HalfMade(String(vmId), error instanceof Error ? error.message : String(error));
       }
       return { id: String(vmId) };
@@ -176,19 +175,13 @@ export function configurationProvider(
   };
   /** @param hasIt the driver has applied this very text, which changes no version in this model. */
   const ask = (hasIt = false): Promise<boolean> =>
-    process
-      .ask(
-        'talos',
-        `talosctl apply-config ${name}`,
-        true,
-        () => apply(machines.at(address), hasIt),
-        (why) => new TalosError('unreachable', why),
-      )
-      .catch((error: unknown) => {
-        const vm = machines.at(address);
-        if (vm) vm.unclear = true;
-        throw error;
-      });
+    process.ask(
+      'talos',
+      `talosctl apply-config ${name}`,
+      true,
+      () => apply(machines.at(address), hasIt),
+      (why) => new TalosError('unreachable', why),
+    );
   return {
     diff: (olds, news) => {
       if (olds['vm'] !== news['vm']) return 'replace';

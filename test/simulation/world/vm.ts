@@ -65,8 +65,4 @@ export interface Vm {
   broken?: Defect | undefined;
   /** A rollback may have been decided before it was repaired. */
   wasBroken?: true;
-  /** The engine got an error while it created the VM or configured it. So a run may roll it back until it has returned. */
-  unclear?: true;
-  /** It was in service while no run held the lease. */
-  returned?: true;
 }

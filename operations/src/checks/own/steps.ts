@@ -7,7 +7,6 @@ import type { PollResult } from '../../runtime/time/waiting.js';
 import { waitFor, type Step } from '../../step/step.js';
 import { excusedNodes } from '../../node/brokenNodes.js';
 import { readNode } from '../../node/cordon.js';
-import { recordProgress } from '../../lease/rolloutLease.js';
 
 /** Milliseconds between two rounds. */
 const POLL = 10_000;
@@ -25,8 +24,6 @@ export async function ownChecksBefore(step: Step): Promise<void> {
 /** Call when the node is healthy. @throws PreconditionFailed after the timeout of a check. */
 export async function ownChecksAfter(step: Step): Promise<void> {
   if (!(await areDue(step))) return;
-  // An earlier attempt may have blamed the node, which must not be rolled back now.
-  await recordProgress(step, { fault: '' });
   await waitForOwnChecks(step);
 }
 

@@ -6,7 +6,7 @@ import { notResponding, type PollResult, type Watcher } from '../../runtime/time
 import { proxOps } from '../../runtime/findings/remedy.js';
 import { expectWithin, watching, type TimedWait, type Step } from '../../step/step.js';
 import { systemPods } from '../../node/apiServer.js';
-import { recordProgress } from '../../lease/rolloutLease.js';
+import { blame } from '../../node/ownFault.js';
 import { readNode } from '../../node/cordon.js';
 import { talosConditions } from '../../cluster/timeoutReasons.js';
 
@@ -40,9 +40,7 @@ export async function kubeletRuns(step: Step, version: string): Promise<void> {
     if (!node || found !== version) return { waiting: `its kubelet still reports ${found}` };
     return holds(node, 'Ready') ? { done: undefined } : { waiting: 'the node is not Ready yet' };
   }).catch(async (error: unknown) => {
-    // Only a node that is at fault itself may be rolled back. Without an API, nothing can be recorded or is known.
-    if (error instanceof PreconditionFailed) await recordProgress(step, { fault: error.found });
-    throw error;
+    throw error instanceof PreconditionFailed ? await blame(step, error) : error;
   });
   step.report(`the node is Ready with kubelet ${version}`);
 }

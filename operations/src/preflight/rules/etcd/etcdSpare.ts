@@ -10,18 +10,19 @@ import { proxOps } from '../../../runtime/findings/remedy.js';
 export interface Runner {
   /** `pulumi up` without prox-ops. */
   isDirect: boolean;
+  /** The pod or CI job that it runs in, in words. */
   temporaryHost: string | undefined;
 }
 
-/** What this process runs in, if its disk ends with it. */
+/** Names the pod or CI job that this process runs in, whose disk is lost when it ends. Undefined on any other computer. */
 export function temporaryHost({ CI = '', KUBERNETES_SERVICE_HOST: pod = '' }: Environment): string | undefined {
   if (pod !== '') return 'a pod';
   return CI === '' ? undefined : 'a CI job (CI is set)';
 }
 
 /**
- * The only member may leave if its machine keeps its disk, or if prox-ops restores etcd on the next VM. A direct
- * `pulumi up` could not resume that. @throws PreconditionFailed if etcd cannot spare the member.
+ * A member may go if the others keep a quorum. The only member may go, too, if its data comes back: because its machine keeps
+ * its disk, or because prox-ops restores a snapshot on the next VM. @throws PreconditionFailed if etcd cannot spare the member.
  */
 export function assertCanSpare(
   view: EtcdView,
@@ -29,13 +30,15 @@ export function assertCanSpare(
   change: ChangeForRules,
   runner: Runner,
 ): void {
-  const { name, action } = change;
-  const isRestored = !keepsVm(change) && action !== 'remove' && !runner.isDirect;
-  (keepsVm(change) || isRestored ? assertMayReboot : assertQuorumWithout)(view, member);
-  // Until the next VM runs, this machine has the only copy of etcd.
-  if (isRestored && isOnlyMember(view, member) && runner.temporaryHost !== undefined)
+  if (keepsVm(change)) return assertMayReboot(view, member);
+  // No VM follows a removal, and a direct `pulumi up` could not resume an interrupted restore.
+  if (change.action === 'remove' || runner.isDirect) return assertQuorumWithout(view, member);
+
+  assertMayReboot(view, member);
+  // Until the next VM runs, the computer of this run has the only copy of etcd.
+  if (isOnlyMember(view, member) && runner.temporaryHost !== undefined)
     throw new PreconditionFailed({
-      message: `${name} cannot be replaced from ${runner.temporaryHost}, because it is the only control plane. Its etcd would be saved on a disk that ends with this run.`,
-      remedy: `run ${proxOps('roll')} on your own machine, at least for ${name}`,
+      message: `${change.name} cannot be replaced from ${runner.temporaryHost}, because it is the only control plane. Its etcd would be saved on a disk that ends with this run.`,
+      remedy: `run ${proxOps('roll')} on your own machine, at least for ${change.name}`,
     });
 }

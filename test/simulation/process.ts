@@ -1,3 +1,4 @@
+import { UpdateMemory } from '@prox-ops/operations/lifecycle/updateMemory';
 import { KubernetesError } from '@prox-ops/operations/clients/kubernetes';
 import { LinstorUnreachable } from '@prox-ops/operations/clients/linstor/client';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
@@ -53,6 +54,8 @@ export class Process {
   /** Milliseconds that its machine's clock is ahead. */
   ahead = 0;
   env: Record<string, string | undefined> = {};
+  /** Of the providers that it runs. */
+  memory = new UpdateMemory();
   /** Resolves when it was killed. */
   readonly ended: Promise<void>;
   private end: () => void = () => undefined;

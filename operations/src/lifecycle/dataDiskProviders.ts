@@ -5,7 +5,7 @@ import { withoutTrace } from './providers.js';
 import { type Environment, nodeInRun, runContext } from '../runtime/contract/runContext.js';
 import { realClock } from '../runtime/time/clock.js';
 import { type Processes, realProcesses } from '../runtime/processes/processes.js';
-import { noteDataDisk } from './successors.js';
+import { MEMORY_OF_PROCESS, type UpdateMemory } from './updateMemory.js';
 import type { DataDiskOrder } from '../dataDisk/holder.js';
 import { provideDataDisk } from '../dataDisk/provide.js';
 import { growDataDisk } from '../dataDisk/grow.js';
@@ -33,7 +33,15 @@ export interface DataDiskSizeInputs extends Slots {
 type Ending = Pick<Processes, 'endWithEngine'>;
 
 /** No method of it deletes a disk. A disk without a node is removed manually, see `prox-ops orphans`. */
-export function dataDiskProvider(env: Environment = process.env, processes: Ending = realProcesses) {
+export function dataDiskProvider(
+  env: Environment = process.env,
+  processes: Ending = realProcesses,
+  memory: UpdateMemory = MEMORY_OF_PROCESS,
+) {
+  /** An order without a description leaves the disk with its VM. */
+  const noteOrder = ({ node, host, description }: DataDiskOrder): void => {
+    if (description !== '') memory.dataDiskHosts.set(node, host);
+  };
   const isReplaced = ({ node }: DataDiskOrder): boolean => nodeInRun(node, env).isReplaced === true;
   const provide = async (inputs: DataDiskInputs, recorded?: string): Promise<DataDiskInputs> => {
     processes.endWithEngine();
@@ -64,11 +72,6 @@ export function dataDiskProvider(env: Environment = process.env, processes: Endi
     }),
     delete: () => Promise.resolve(),
   };
-}
-
-/** An order without a description leaves the disk with its VM. */
-function noteOrder(order: DataDiskOrder): void {
-  if (order.description !== '') noteDataDisk(order);
 }
 
 /** Grows the disk. It never shrinks. */

@@ -17,7 +17,7 @@ import { permissionIn, requirePermission } from '../step/permitted.js';
 import { realReport } from '../step/step.js';
 import { findInCluster } from '../vm/inCluster.js';
 import { type Provider, storingAccessOnce, withoutTrace } from './providers.js';
-import { hasLeft } from './successors.js';
+import { MEMORY_OF_PROCESS, type UpdateMemory } from './updateMemory.js';
 
 /** Inputs of the resource that guards a VM or template. */
 export interface GuardInputs {
@@ -52,12 +52,13 @@ function realWitnesses(access: ClusterAccess): Witnesses & { api: Api } {
  */
 export function deletionGuardProvider(
   { env, processes, witnesses }: GuardDeps = { env: process.env, processes: realProcesses, witnesses: realWitnesses },
+  memory: UpdateMemory = MEMORY_OF_PROCESS,
 ): Provider<GuardInputs> {
   const consentTo = ({ vm, guarded, access }: GuardInputs): Consent => {
     const { givenUp } = runContext(env);
     if (givenUp) return givenUp[vm] ?? NO_CONSENT;
     // The user of a direct `pulumi up` has confirmed no loss. The leave steps have shown that there is none.
-    const isConfirmed = isTornDown(access.clusterName, env, processes) || hasLeft(guarded.node?.name);
+    const isConfirmed = isTornDown(access.clusterName, env, processes) || memory.pastLastCheck.has(guarded.node?.name);
     return isConfirmed ? { holds: 'data' } : NO_CONSENT;
   };
   return storingAccessOnce(env, {

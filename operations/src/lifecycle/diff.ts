@@ -10,7 +10,7 @@ import type {
 } from '../runtime/contract/contract.js';
 import {
   announceReplacement,
-  noteGuard,
+  lacksGuard,
   refuseOnlyControlPlane,
   refuseUnguarded,
   refuseUnplanned,
@@ -23,6 +23,7 @@ import { isTornDown } from '../runtime/contract/teardown.js';
 import { STEP } from '../runtime/contract/table.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { permissionIn, requirePermission } from '../step/permitted.js';
+import { MEMORY_OF_PROCESS, type UpdateMemory } from './updateMemory.js';
 
 export interface LifecycleDiff {
   changes: boolean;
@@ -78,12 +79,13 @@ export function diffIdentity(
   olds: IdentityInputs,
   news: IdentityInputs,
   processes: Pick<Processes, 'endWithEngine'> = realProcesses,
+  memory: UpdateMemory = MEMORY_OF_PROCESS,
 ): Pick<LifecycleDiff, 'changes'> {
   processes.endWithEngine();
   refuseOtherRole(olds.node, news.node);
   if (olds.node.metal !== news.node.metal)
     throw new Error(addAgain(olds.node.name, olds.node.metal ? 'become a VM' : 'become a machine without a VM'));
-  noteGuard(olds.node.name, olds, news);
+  if (lacksGuard(olds, news)) memory.unguarded.add(olds.node.name);
   const hasNewDevice = describedDevices(news)?.some((id) => describedDevices(olds)?.includes(id) === false) === true;
   const hasNewRelease = !isDeepStrictEqual(olds.formerReleases, formerReleasesOf(olds));
   return { changes: hasNewDevice || hasNewRelease || differs(olds, news, COMPARED_OF_IDENTITY) };
@@ -137,6 +139,7 @@ export function diffStep(
   news: TaintedInputs,
   processes: Pick<Processes, 'endWithEngine' | 'engineDestroys'> = realProcesses,
   env: Environment = process.env,
+  memory: UpdateMemory = MEMORY_OF_PROCESS,
 ): LifecycleDiff {
   // In a preview, and in an update that does not change the node, the provider host gets no other call.
   processes.endWithEngine();
@@ -146,7 +149,7 @@ export function diffStep(
     if (olds.node.metal && !goes) refuseChangeOfMachine(olds, news, env);
     // Otherwise all adopted machines would get their new kubelet and API server at the same time.
     if (step === STEP.HealthGate && !goes && olds.release.kubernetes !== news.release.kubernetes)
-      announceReplacement(olds.node.name, env);
+      announceReplacement(olds.node.name, memory.changed, env);
     const changes = differs(olds, news, COMPARED);
     return { changes, replaces: [], deleteBeforeReplace: true };
   }
@@ -156,10 +159,10 @@ export function diffStep(
   if (news.vm === UNKNOWN) requirePermission(olds.node.name, 'delete', permissionIn(env, olds.node.name));
   if (step === STEP.HealthGate) {
     refuseUnplanned(olds.node.name, env);
-    announceReplacement(olds.node.name, env);
+    announceReplacement(olds.node.name, memory.changed, env);
     refuseOldDelete(olds, env);
     refuseOnlyControlPlane(olds, env);
   }
-  if (step === STEP.LinstorEvacuation) refuseUnguarded(olds.node.name, env);
+  if (step === STEP.LinstorEvacuation && memory.unguarded.has(olds.node.name)) refuseUnguarded(olds.node.name, env);
   return replaced;
 }

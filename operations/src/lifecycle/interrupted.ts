@@ -1,5 +1,5 @@
 import { nodePath } from '../node/cordon.js';
-import { readLeaseRecord, type RolloutLease } from '../lease/leaseRecord.js';
+import { readLeaseRecord } from '../lease/leaseRecord.js';
 import { connect, type Session } from '../clients/session.js';
 import type { LifecycleInputs } from '../runtime/contract/contract.js';
 import type { InPlaceOptions } from './nodeSteps.js';
@@ -12,6 +12,7 @@ import { leave } from './steps.js';
 import { isTornDown } from '../runtime/contract/teardown.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { messageOf } from '../runtime/errors.js';
+import { MEMORY_OF_PROCESS, type UpdateMemory } from './updateMemory.js';
 
 /*
  * The engine does not repeat the leave steps that an interrupted update has run. By now, the node may hold data again.
@@ -24,13 +25,12 @@ type Open = (access: LifecycleInputs['access']) => Promise<Pick<Session, 'kubern
 const openOnce = (access: LifecycleInputs['access']): Promise<Session> =>
   connect(access, realClock, { patient: false });
 
-/**
- * The nodes in progress before this update, which is the only one of its provider process. A later read could find the
- * lease that this update takes itself.
- */
-const found = new WeakMap<Open, Promise<RolloutLease | undefined>>();
-/** Why the last read failed. */
-const unread = new WeakMap<Open, string>();
+interface Ports {
+  memory?: UpdateMemory;
+  env?: Environment;
+  open?: Open;
+  processes?: Pick<Processes, 'engineDestroys'>;
+}
 
 /**
  * Call when the engine diffs any node. That is before it deletes the VM of a removed node.
@@ -38,22 +38,19 @@ const unread = new WeakMap<Open, string>();
  */
 export async function refuseInterrupted(
   owner: Owner,
-  env: Environment = process.env,
-  open: Open = openOnce,
-  processes: Pick<Processes, 'engineDestroys'> = realProcesses,
+  { memory = MEMORY_OF_PROCESS, env = process.env, open = openOnce, processes = realProcesses }: Ports = {},
 ): Promise<void> {
   // In a destroy, the engine diffs nodes, too, to find what depends on them. Then all nodes go.
   if (isOfARun(env) || isTornDown(owner.access.clusterName, env, processes)) return;
-  const reading =
-    found.get(open) ??
-    open(owner.access).then(({ kubernetes }) => readLeaseRecord(kubernetes, owner.settings.leaseNamespace));
-  found.set(open, reading);
-  unread.delete(open);
-  const lease = await reading.catch((error: unknown) => {
+  memory.lease ??= open(owner.access).then(({ kubernetes }) =>
+    readLeaseRecord(kubernetes, owner.settings.leaseNamespace),
+  );
+  memory.whyNoLease = undefined;
+  const lease = await memory.lease.catch((error: unknown) => {
     // Without an API server there is no lease to read: the cluster is being built, or it is down and must be repaired.
     // The next diff tries again, in case only this request failed.
-    found.delete(open);
-    unread.set(open, messageOf(error));
+    memory.lease = undefined;
+    memory.whyNoLease = messageOf(error);
     return undefined;
   });
   const [interrupted] = lease?.inProgress ?? [];
@@ -70,8 +67,7 @@ export async function refuseInterrupted(
  * Call when the engine is about to replace a VM, after `refuseInterrupted`. An update may repair a cluster without its lease,
  * but not delete a VM: an interrupted one may have used up its guards. @throws Error, already in the preview.
  */
-export function refuseUnreadLease(node: string, open: Open = openOnce): void {
-  const why = unread.get(open);
+export function refuseUnreadLease(node: string, { whyNoLease: why }: UpdateMemory): void {
   if (why === undefined) return;
   throw new Error(
     `The update cannot replace ${node}, because the Kubernetes API did not say whether an earlier one was interrupted (${why}).\n` +

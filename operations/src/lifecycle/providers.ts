@@ -12,8 +12,7 @@ import {
 } from './diff.js';
 import { refuseDeletedVm, refuseInterrupted, refuseUnreadLease } from './interrupted.js';
 import { join, leave, removeNode, taint } from './steps.js';
-import { noteLeft, noteSuccessor, refuseWithoutSuccessor, successorOf } from './successors.js';
-import { noteWaivers, withCurrentWaivers } from './waivers.js';
+import { MEMORY_OF_PROCESS, type UpdateMemory } from './updateMemory.js';
 import { refuseBareDestroy } from '../runtime/contract/teardown.js';
 import type { StepDeps } from '../step/step.js';
 import { STEP } from '../runtime/contract/table.js';
@@ -38,6 +37,7 @@ export function lifecycleProvider(
   step: LifecycleStep,
   ctx?: Partial<StepContext>,
   deps?: Partial<StepDeps>,
+  memory: UpdateMemory = MEMORY_OF_PROCESS,
 ): Provider<TaintedInputs> {
   return storingAccessOnce(deps?.env, {
     create: (inputs) =>
@@ -48,8 +48,8 @@ export function lifecycleProvider(
       }),
     diff: (_id, olds, news) =>
       withoutTrace(() => {
-        const diff = diffStep(step, olds, news, deps?.processes, deps?.env);
-        if (diff.replaces.length > 0) refuseUnreadLease(olds.node.name);
+        const diff = diffStep(step, olds, news, deps?.processes, deps?.env, memory);
+        if (diff.replaces.length > 0) refuseUnreadLease(olds.node.name, memory);
         return diff;
       }),
     // Stores the new inputs, for a later delete.
@@ -60,9 +60,8 @@ export function lifecycleProvider(
     delete: (_id, inputs) =>
       withoutTrace(async () => {
         refuseBareDestroy(inputs.access.clusterName, deps?.env, deps?.processes);
-        refuseWithoutSuccessor(inputs.node);
-        await leave(step, withCurrentWaivers(inputs), { ...ctx, ...successorOf(inputs.node) }, deps);
-        if (step === STEP.NodeReady) noteLeft(inputs.node.name);
+        await leave(step, memory.withCurrentWaivers(inputs), { ...ctx, ...memory.successorOf(inputs.node) }, deps);
+        if (step === STEP.NodeReady) memory.pastLastCheck.add(inputs.node.name);
       }),
   });
 }
@@ -101,7 +100,7 @@ export async function withoutTrace<T>(act: () => T | Promise<T>): Promise<T> {
 }
 
 /** It is deleted only when the node is removed from the stack, after its VM. */
-export function identityProvider(): Provider<IdentityInputs> {
+export function identityProvider(memory: UpdateMemory = MEMORY_OF_PROCESS): Provider<IdentityInputs> {
   return storingAccessOnce(undefined, {
     create: (inputs) => {
       // In a first build, the provider host may get no other call for many minutes.
@@ -111,11 +110,11 @@ export function identityProvider(): Provider<IdentityInputs> {
     diff: (_id, olds, news) =>
       withoutTrace(async () => {
         const devices = news.devices && { next: news.devices, former: describedDevices(olds) };
-        noteSuccessor({ node: news.node, noNewVm: news.noNewVm, needs: news.needs, devices });
-        noteWaivers(news.settings);
-        await refuseInterrupted(olds);
+        memory.successors.set(news.node.name, { node: news.node, noNewVm: news.noNewVm, needs: news.needs, devices });
+        memory.settings = news.settings;
+        await refuseInterrupted(olds, { memory });
         await refuseDeletedVm(olds);
-        return diffIdentity(olds, news);
+        return diffIdentity(olds, news, realProcesses, memory);
       }),
     update: (_id, olds, news) => {
       const formerReleases = formerReleasesOf(olds);

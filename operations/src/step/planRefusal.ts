@@ -4,17 +4,12 @@ import type { OverridableInputs } from './step.js';
 import { named } from '../runtime/words.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 
-/** Nodes that this update replaces. A provider host serves exactly one preview or update. */
-const announced = new Set<string>();
-/** Nodes that joined without the LINSTOR guard that the stack file now asks for. */
-const unguarded = new Set<string>();
-
 /**
  * Call for each node that this update would replace or upgrade. The engine replaces nodes in parallel, and one failed
  * step stops the whole update. So only one node is allowed, or the workers of the run's batch.
- * @throws Error for any other node, already in the preview.
+ * @param announced those of this update so far. @throws Error for any other node, already in the preview.
  */
-export function announceReplacement(node: string, env: Environment = process.env): void {
+export function announceReplacement(node: string, announced: Set<string>, env: Environment): void {
   announced.add(node);
   const { planOnly = false, batch = [] } = runContext(env);
   if (announced.size < 2 || planOnly) return;
@@ -33,18 +28,18 @@ export function refuseUnplanned(node: string, env: Environment = process.env): v
   );
 }
 
-/** Call for each node before the engine diffs its VM. */
-export function noteGuard(node: string, made: OverridableInputs, now: OverridableInputs): void {
-  if (!guards(made) && guards(now)) unguarded.add(node);
+/** Whether the node has joined without the LINSTOR guard that the stack file now asks for. */
+export function lacksGuard(made: OverridableInputs, now: OverridableInputs): boolean {
+  return !guards(made) && guards(now);
 }
 
 /**
- * Call for each node that is replaced. In a direct `pulumi up` the steps use the settings that the node joined with: a
+ * Call for each such node that is replaced. In a direct `pulumi up` the steps use the settings that the node joined with: a
  * node that joined without the LINSTOR guard would also be deleted without it, whatever the stack file says now.
  * @throws Error, already in the preview.
  */
 export function refuseUnguarded(node: string, env: Environment = process.env): void {
-  if (isOfARun(env) || !unguarded.has(node)) return;
+  if (isOfARun(env)) return;
   throw new Error(
     `The update stops, because ${node} would be deleted without the LINSTOR guard: it joined before the stack file had ` +
       `that guard.\nTo replace the node with the guard, run ${proxOps('roll')}`,
@@ -68,10 +63,4 @@ export function refuseOnlyControlPlane(
 
 function guards({ access, settings }: OverridableInputs): boolean {
   return access.linstor !== undefined && settings.linstorGuardEnabled;
-}
-
-/** For tests: clears all recorded nodes. */
-export function forgetAnnouncements(): void {
-  announced.clear();
-  unguarded.clear();
 }

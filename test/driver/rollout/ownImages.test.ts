@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { noteSuccessor, refuseWithoutSuccessor } from '@prox-ops/operations/lifecycle/successors';
+import { UpdateMemory } from '@prox-ops/operations/lifecycle/updateMemory';
 import { hasImageOf } from '../../../config/nodes/images';
 import { planCluster, targetOf } from '../../../config/plan';
 import { validate } from '../../../config/validate';
@@ -42,10 +42,11 @@ describe('a rollout with own images', () => {
 
   it('stops a plain update before the node is drained', () => {
     const target = targetOf(planCluster(config).first);
-    noteSuccessor({ node: target, noNewVm: 'c1 cannot get a new VM.' });
-    assert.throws(() => refuseWithoutSuccessor(target), /c1 cannot get a new VM/);
-    noteSuccessor({ node: target });
-    assert.doesNotThrow(() => refuseWithoutSuccessor(target));
+    const memory = new UpdateMemory();
+    memory.successors.set(target.name, { node: target, noNewVm: 'c1 cannot get a new VM.' });
+    assert.throws(() => memory.successorOf(target), /c1 cannot get a new VM/);
+    memory.successors.set(target.name, { node: target });
+    assert.doesNotThrow(() => memory.successorOf(target));
   });
 
   it('finds the slot of a rollback by its installer, and warns if that has no disk image', () => {

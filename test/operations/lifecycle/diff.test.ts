@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { announceReplacement, forgetAnnouncements } from '../../../operations/src/step/planRefusal';
+import { UpdateMemory } from '../../../operations/src/lifecycle/updateMemory';
+import { announceReplacement } from '../../../operations/src/step/planRefusal';
 import { diffStep as diffBracket, diffIdentity, UNKNOWN } from '../../../operations/src/lifecycle/diff';
 import { runEnvironment } from '../../../operations/src/runtime/contract/runContext';
 import { type LifecycleStep, type LifecycleInputs } from '../../../operations/src/runtime/contract/contract';
@@ -14,9 +15,10 @@ describe('the diff of a lifecycle resource', () => {
   let calls = 0;
   const processes = { endWithEngine: () => void (calls += 1), engineDestroys: () => false };
   const diff = (step: LifecycleStep, olds: LifecycleInputs, news: LifecycleInputs) =>
-    diffBracket(step, olds, news, processes);
+    diffBracket(step, olds, news, processes, process.env, memory);
 
-  beforeEach(forgetAnnouncements);
+  let memory: UpdateMemory;
+  beforeEach(() => void (memory = new UpdateMemory()));
 
   it('makes the provider process end with its engine', () => {
     calls = 0;
@@ -42,7 +44,7 @@ describe('the diff of a lifecycle resource', () => {
   it('refuses the only control plane in an update without prox-ops', () => {
     const olds = new World(['c1']).inputs('c1');
     const replace = (env: Record<string, string>) =>
-      diffBracket('turn', olds, { ...olds, vm: UNKNOWN }, processes, env).replaces;
+      diffBracket('turn', olds, { ...olds, vm: UNKNOWN }, processes, env, memory).replaces;
     assert.throws(() => replace({}), /c1 is the only control plane.*\n.*npx prox-ops roll$/);
     assert.deepEqual(replace(runEnvironment({ planOnly: true })), ['vm']);
   });
@@ -70,9 +72,9 @@ describe('the diff of a lifecycle resource', () => {
     const guarded = { ...inputs('w1'), macs: [] };
     const unguarded = { ...guarded, settings: { ...guarded.settings, linstorGuardEnabled: false } };
     const replaced = (olds: LifecycleInputs) => diff('evacuation', olds, { ...olds, vm: UNKNOWN });
-    assert.equal(diffIdentity(guarded, guarded, processes).changes, false);
+    assert.equal(diffIdentity(guarded, guarded, processes, memory).changes, false);
     replaced(guarded);
-    assert.equal(diffIdentity(unguarded, guarded, processes).changes, true);
+    assert.equal(diffIdentity(unguarded, guarded, processes, memory).changes, true);
     assert.equal(diff('evacuation', unguarded, guarded).changes, true);
     assert.throws(() => replaced(unguarded), /w1 .*LINSTOR guard/);
     replaced(inputs('w2'));
@@ -93,21 +95,28 @@ describe('the diff of a lifecycle resource', () => {
   });
 
   it('allows several nodes in the preview for a plan', () => {
-    announceReplacement('w1', runEnvironment({ planOnly: true }));
-    announceReplacement('w2', runEnvironment({ planOnly: true }));
+    announceReplacement('w1', memory.changed, runEnvironment({ planOnly: true }));
+    announceReplacement('w2', memory.changed, runEnvironment({ planOnly: true }));
   });
 
   it('allows every node in the destroy of the whole cluster', () => {
     const destroys = { ...processes, engineDestroys: () => true };
     const env = { PROX_OPS_TEARDOWN: 'test' };
     const deleted = (node: string) =>
-      diffBracket('turn', inputs(node), inputs(node, { vm: UNKNOWN }), destroys, env).replaces;
+      diffBracket('turn', inputs(node), inputs(node, { vm: UNKNOWN }), destroys, env, memory).replaces;
     for (const node of ['w1', 'w2']) assert.deepEqual(deleted(node), ['vm']);
   });
 
   it('refuses a second node even if the variable of a destroy is still set in the shell', () => {
     const turn = (node: string): unknown =>
-      diffBracket('turn', inputs(node), inputs(node, { vm: UNKNOWN }), processes, { PROX_OPS_TEARDOWN: 'test' });
+      diffBracket(
+        'turn',
+        inputs(node),
+        inputs(node, { vm: UNKNOWN }),
+        processes,
+        { PROX_OPS_TEARDOWN: 'test' },
+        memory,
+      );
     turn('w1');
     assert.throws(() => turn('w2'), /w1 and w2/);
   });

@@ -6,6 +6,7 @@ import {
   refuseInterrupted,
   refuseUnreadLease,
 } from '../../../operations/src/lifecycle/interrupted';
+import { UpdateMemory } from '../../../operations/src/lifecycle/updateMemory';
 import { runEnvironment } from '../../../operations/src/runtime/contract/runContext';
 import { TEARDOWN } from '../../../operations/src/runtime/contract/teardown';
 import { expectStepError } from '../support/expectStepError';
@@ -13,9 +14,11 @@ import { World } from '../support/world';
 
 describe('operations/interrupted', () => {
   let world: World;
+  let memory: UpdateMemory;
 
   beforeEach(() => {
     world = new World();
+    memory = new UpdateMemory();
   });
 
   it('refuses a direct update while any node is in progress, because the engine may delete its VM unchecked', async () => {
@@ -23,15 +26,18 @@ describe('operations/interrupted', () => {
     await leave('turn', world.inputs('w1'), ctx, deps);
     const open = () => Promise.resolve({ kubernetes: world.kubernetes });
     for (const node of ['w1', 'w2'])
-      await assert.rejects(refuseInterrupted(world.inputs(node), {}, open), /w1 .*step: preflight.*\n.*prox-ops roll$/);
-    await refuseInterrupted(world.inputs('w1'), runEnvironment({ planOnly: true }), open);
+      await assert.rejects(
+        refuseInterrupted(world.inputs(node), { memory, open, env: {} }),
+        /w1 .*step: preflight.*\n.*prox-ops roll$/,
+      );
+    await refuseInterrupted(world.inputs('w1'), { memory, open, env: runEnvironment({ planOnly: true }) });
   });
 
   it('refuses a direct update while a host is drained, and so does the first step of a node', async () => {
     const { ctx, deps } = world.run('drain');
     await leave('turn', world.inputs('w1'), { ...ctx, host: 'pve1', batch: ['w1'], keepsVm: true }, deps);
     const open = () => Promise.resolve({ kubernetes: world.kubernetes });
-    await assert.rejects(refuseInterrupted(world.inputs('w2'), {}, open), /prox-ops host resume pve1/);
+    await assert.rejects(refuseInterrupted(world.inputs('w2'), { memory, open, env: {} }), /prox-ops host resume pve1/);
     const other = world.run('roll');
     for (const node of ['w1', 'w2'])
       await assert.rejects(leave('turn', world.inputs(node), other.ctx, other.deps), /prox-ops host resume pve1/);
@@ -43,28 +49,31 @@ describe('operations/interrupted', () => {
     const open = () => Promise.resolve({ kubernetes: world.kubernetes });
     const inputs = world.inputs('w1');
     const env = { [TEARDOWN]: inputs.access.clusterName };
-    await refuseInterrupted(inputs, env, open, { engineDestroys: () => true });
+    await refuseInterrupted(inputs, { memory, open, env, processes: { engineDestroys: () => true } });
     // The variable was left behind in a shell.
-    await assert.rejects(refuseInterrupted(inputs, env, open, { engineDestroys: () => false }), /prox-ops roll/);
+    await assert.rejects(
+      refuseInterrupted(inputs, { memory, open, env, processes: { engineDestroys: () => false } }),
+      /prox-ops roll/,
+    );
   });
 
   it('reads the lease once for all nodes, so that it does not find the one of this update', async () => {
     const open = () => Promise.resolve({ kubernetes: world.kubernetes });
-    await refuseInterrupted(world.inputs('w1'), {}, open);
+    await refuseInterrupted(world.inputs('w1'), { memory, open, env: {} });
     const { ctx, deps } = world.run('this update');
     await leave('turn', world.inputs('w1'), ctx, deps);
-    await refuseInterrupted(world.inputs('w2'), {}, open);
+    await refuseInterrupted(world.inputs('w2'), { memory, open, env: {} });
   });
 
   it('replaces no VM in a direct update that could not read the lease', async () => {
     let answers = false;
     const open = () =>
       answers ? Promise.resolve({ kubernetes: world.kubernetes }) : Promise.reject(new Error('connection refused'));
-    await refuseInterrupted(world.inputs('w1'), {}, open);
-    assert.throws(() => refuseUnreadLease('w1', open), /cannot replace w1.*connection refused/);
+    await refuseInterrupted(world.inputs('w1'), { memory, open, env: {} });
+    assert.throws(() => refuseUnreadLease('w1', memory), /cannot replace w1.*connection refused/);
     answers = true;
-    await refuseInterrupted(world.inputs('w2'), {}, open);
-    refuseUnreadLease('w2', open);
+    await refuseInterrupted(world.inputs('w2'), { memory, open, env: {} });
+    refuseUnreadLease('w2', memory);
   });
 
   it('allows an update without an API server, which may build or repair it, and asks again for the next node', async () => {
@@ -73,9 +82,9 @@ describe('operations/interrupted', () => {
     let answers = false;
     const open = () =>
       answers ? Promise.resolve({ kubernetes: world.kubernetes }) : Promise.reject(new Error('connection refused'));
-    await refuseInterrupted(world.inputs('w1'), {}, open);
+    await refuseInterrupted(world.inputs('w1'), { memory, open, env: {} });
     answers = true;
-    await assert.rejects(refuseInterrupted(world.inputs('w2'), {}, open), /last step: preflight/);
+    await assert.rejects(refuseInterrupted(world.inputs('w2'), { memory, open, env: {} }), /last step: preflight/);
   });
 
   it('refuses a direct update if the VM of a node was deleted by hand, because a new VM would not join', async () => {

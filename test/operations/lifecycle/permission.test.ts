@@ -4,7 +4,7 @@ import { leave } from '../../../operations/src/migrations/storedProviders';
 import { runEnvironment } from '../../../operations/src/runtime/contract/runContext';
 import type { Harm } from '../../../operations/src/runtime/contract/permission';
 import { stepsOf } from '../../../operations/src/runtime/contract/table';
-import { forgetAnnouncements } from '../../../operations/src/step/planRefusal';
+import { UpdateMemory } from '../../../operations/src/lifecycle/updateMemory';
 import { expectStepError } from '../support/expectStepError';
 import { World } from '../support/world';
 
@@ -12,15 +12,13 @@ const planned = (node: string, upTo: Harm) =>
   runEnvironment({ isHeldToPlan: true, nodes: { [node]: { permission: { upTo } } } });
 
 describe('the permission of a run', () => {
-  beforeEach(forgetAnnouncements);
-
   for (const step of stepsOf('worker'))
     it(`lets the step ${step} neither begin nor plan a deletion that it does not have`, async () => {
       const world = new World();
       const { ctx, deps } = world.run('run-1');
       const olds = world.inputs('w1');
       const diff = (env: Record<string, string>) =>
-        diffBracket(step, olds, { ...olds, vm: UNKNOWN }, deps.processes, env);
+        diffBracket(step, olds, { ...olds, vm: UNKNOWN }, deps.processes, env, new UpdateMemory());
       for (const env of [planned('w1', 'stop'), planned('w2', 'delete')]) {
         assert.throws(() => diff(env), /w1 keeps its VM/);
         await expectStepError(world.clock.run(leave(step, olds, ctx, { ...deps, env })), /w1 keeps its VM/);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { LifecycleInputs } from '../../../operations/src/runtime/contract/contract';
 import * as operations from '../../../operations/src/index';
 import { runEnvironment } from '../../../operations/src/runtime/contract/runContext';
-import { forgetAnnouncements } from '../../../operations/src/step/planRefusal';
+import { UpdateMemory } from '../../../operations/src/lifecycle/updateMemory';
 
 describe('the package', () => {
   it('has all functions that the states of existing clusters call', () => {
@@ -14,11 +14,7 @@ describe('the package', () => {
 });
 
 describe('the provider of a lifecycle step', () => {
-  // Tests of other files leave some behind.
-  beforeEach(forgetAnnouncements);
-  afterEach(forgetAnnouncements);
-
-  const { diff } = operations.lifecycleProvider('turn');
+  const { diff } = operations.lifecycleProvider('turn', undefined, undefined, new UpdateMemory());
   const inputs = (name: string, vm: string) =>
     ({
       node: { name, role: 'worker' },

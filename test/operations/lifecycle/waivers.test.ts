@@ -1,17 +1,14 @@
 import assert from 'node:assert/strict';
 import type { IdentityInputs } from '../../../operations/src/lifecycle/diff';
 import { identityProvider, lifecycleProvider } from '../../../operations/src/lifecycle/providers';
-import { noteWaivers } from '../../../operations/src/lifecycle/waivers';
+import { UpdateMemory } from '../../../operations/src/lifecycle/updateMemory';
 import { runEnvironment } from '../../../operations/src/runtime/contract/runContext';
-import { DEFAULT_SETTINGS } from '../../../operations/src/runtime/contract/settings';
 import { World } from '../support/world';
 
 describe('an accepted loss in a direct pulumi up', () => {
-  afterEach(() => noteWaivers(DEFAULT_SETTINGS));
-
   /** The last update has stored the first list. The engine diffs another node, and then removes w1. */
   async function remove(stored: string[], inStackFile: string[]): Promise<void> {
-    const world = new World();
+    const [world, memory] = [new World(), new UpdateMemory()];
     const onNode = { key: 'kubernetes.io/hostname', operator: 'In', values: ['w1'] };
     world.kubernetes.put('/api/v1/persistentvolumes/photos', {
       metadata: { name: 'photos' },
@@ -29,11 +26,11 @@ describe('an accepted loss in a direct pulumi up', () => {
     const identities = [inputs(stored, true), inputs(inStackFile, true)] as unknown as [IdentityInputs, IdentityInputs];
     // A preview does not ask the cluster for its lease.
     Object.assign(process.env, runEnvironment({ planOnly: true }));
-    await identityProvider()
+    await identityProvider(memory)
       .diff('', ...identities)
       .finally(() => delete process.env['PROX_OPS_RUN']);
     const { ctx, deps } = world.run('run-1');
-    await world.clock.run(lifecycleProvider('turn', ctx, deps).delete('', inputs(stored)));
+    await world.clock.run(lifecycleProvider('turn', ctx, deps, memory).delete('', inputs(stored)));
   }
 
   it('counts as soon as the stack file names it', async () => {

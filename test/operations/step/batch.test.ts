@@ -8,7 +8,7 @@ import { driverSteps } from '../../../operations/src/runtime/contract/table';
 import { abortInPlace } from '../support/inPlace';
 import { decideLease, type LeaseRequest } from '../../../operations/src/lease/leaseDecision';
 import { fromLease, toLease, type NodeInProgress, type RolloutLease } from '../../../operations/src/lease/leaseRecord';
-import { announceReplacement, forgetAnnouncements } from '../../../operations/src/step/planRefusal';
+import { announceReplacement } from '../../../operations/src/step/planRefusal';
 import { expectStepError } from '../support/expectStepError';
 import { World, type Run } from '../support/world';
 
@@ -113,14 +113,12 @@ describe('the rollout lease: its annotations', () => {
 });
 
 describe('a preview that replaces several nodes', () => {
-  beforeEach(forgetAnnouncements);
-  after(forgetAnnouncements);
-
   it('is allowed only for the batch of the run', () => {
     const env = runEnvironment({ batch: ['w1', 'w2'] });
-    announceReplacement('w1', env);
-    announceReplacement('w2', env);
-    assert.throws(() => announceReplacement('w3', env), /w1, w2 and w3/);
+    const announced = new Set<string>();
+    announceReplacement('w1', announced, env);
+    announceReplacement('w2', announced, env);
+    assert.throws(() => announceReplacement('w3', announced, env), /w1, w2 and w3/);
   });
 });
 

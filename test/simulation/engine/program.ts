@@ -5,7 +5,6 @@ import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { stepSettings } from '@prox-ops/operations/runtime/contract/settings';
 import type { ClusterAccess, LifecycleInputs, LifecycleStep } from '@prox-ops/operations/runtime/contract/contract';
 import type { RunContext } from '@prox-ops/operations/runtime/contract/runContext';
-import { noteSuccessor } from '@prox-ops/operations/lifecycle/successors';
 import type { VmNeeds } from '@prox-ops/operations/runtime/contract/contract';
 import { OneByOne } from '@prox-ops/operations/methods/settings/oneByOne';
 import type { ClusterPlan, NodePlan } from '../../../config/plan';
@@ -178,12 +177,12 @@ export function accessOf({ cluster, proxmox, linstor }: StackConfig, { controlPl
 }
 
 /** Compared by value, without the text of the access, which never differs. */
-function identityProvider({ env }: ProviderHost): Provider {
+function identityProvider({ env, process }: ProviderHost): Provider {
   return {
     diff: (olds, news) => {
       const node = news['node'] as LifecycleInputs['node'];
       // The steps that delete the node learn here which machine follows.
-      noteSuccessor({ node, needs: news['needs'] as VmNeeds | undefined });
+      process.memory.successors.set(node.name, { node, needs: news['needs'] as VmNeeds | undefined });
       const differs = ['settings', 'node'].some((key) => JSON.stringify(olds[key]) !== JSON.stringify(news[key]));
       return differs || runContext(env).nodes?.[node.name]?.ranBefore ? 'update' : 'same';
     },
@@ -194,8 +193,12 @@ function identityProvider({ env }: ProviderHost): Provider {
 }
 
 /** The real provider of a lifecycle step. */
-function stepProvider(step: LifecycleStep, { world, env }: ProviderHost, { clock, deps }: StepPorts): Provider {
-  const real = lifecycleProvider(step, { clock, report: (line) => world.tell(line) }, deps);
+function stepProvider(
+  step: LifecycleStep,
+  { world, env, process }: ProviderHost,
+  { clock, deps }: StepPorts,
+): Provider {
+  const real = lifecycleProvider(step, { clock, report: (line) => world.tell(line) }, deps, process.memory);
   return {
     diff: (olds, news) => {
       const { changes, replaces } = diffBracket(
@@ -204,6 +207,7 @@ function stepProvider(step: LifecycleStep, { world, env }: ProviderHost, { clock
         news as unknown as LifecycleInputs,
         deps.processes,
         env,
+        process.memory,
       );
       return replaces.length > 0 ? 'replace' : changes ? 'update' : 'same';
     },

@@ -1,5 +1,5 @@
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
-import { forgetAnnouncements } from '@prox-ops/operations/step/planRefusal';
+import { UpdateMemory } from '@prox-ops/operations/lifecycle/updateMemory';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
 import { portsOf, type Ports, type Site } from '../ports';
@@ -54,6 +54,8 @@ export class SimulatedStack {
   }
 
   async preview({ onEvent, replace, target }: Options): Promise<void> {
+    // A preview runs its providers in the driver's process here, but in a new one in the world.
+    this.driver.memory = new UpdateMemory();
     await this.driver.awake();
     const model = new EngineModel(this.site.backend.entries, [], IDLE);
     const whole = this.whole(this.driver, target, { replace, isPreview: true });
@@ -109,12 +111,7 @@ export class SimulatedStack {
 
   /** Diffs all nodes at once. The providers refuse an update that would replace two nodes. */
   private planned(model: EngineModel, chains: Iterable<Goal[]>): Step[] {
-    forgetAnnouncements();
-    try {
-      return [...chains].flatMap((goals) => model.preview(goals));
-    } finally {
-      forgetAnnouncements();
-    }
+    return [...chains].flatMap((goals) => model.preview(goals));
   }
 
   private async update(engine: Process, { target, replace, onEvent, signal }: Options): Promise<void> {

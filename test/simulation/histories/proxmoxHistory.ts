@@ -18,7 +18,6 @@ import { DeletionWatch } from '../proxmox/deletionWatch';
 import { type Data, dataOn, Guests } from '../proxmox/guests';
 import { HostWatch } from '../proxmox/hostWatch';
 import type { Hosts } from '../proxmox/hosts';
-import { forgetDataDisks } from '../proxmox/resources';
 import { refreshed } from '../proxmox/vmPlugin';
 import { wiredTo } from '../proxmox/wiring';
 import type { RollRequest } from '../request';
@@ -165,11 +164,9 @@ export class ProxmoxHistory extends SimulatedHistory {
   }
 
   protected override async passing<T>(work: Promise<T>, limit = HOUR): Promise<T> {
-    const { world, backend } = this.site;
+    const { world } = this.site;
     this.lastStatus = undefined;
-    return wiredTo(this.hosts, world.clock, () => super.passing(work, limit)).finally(() =>
-      forgetDataDisks(backend.entries),
-    );
+    return wiredTo(this.hosts, world.clock, () => super.passing(work, limit));
   }
 
   protected async build(storages: NonNullable<RollRequest['storages']>): Promise<void> {

@@ -34,11 +34,14 @@ export function guardProvider(world: World, process: Process): Provider {
     },
     create: (inputs) => Promise.resolve({ id: String(inputs['vm']) }),
     delete: (outputs) =>
-      deletionGuardProvider({
-        env: process.env,
-        processes: stepPortsOf(world, process).deps.processes,
-        witnesses: (access) => witnessesOf(world, process, access),
-      }).delete('', outputs as unknown as GuardInputs),
+      deletionGuardProvider(
+        {
+          env: process.env,
+          processes: stepPortsOf(world, process).deps.processes,
+          witnesses: (access) => witnessesOf(world, process, access),
+        },
+        process.memory,
+      ).delete('', outputs as unknown as GuardInputs),
   };
 }
 

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { diskHolderName, keyOf } from '@prox-ops/operations/clients/diskSlots';
 import * as dataDisks from '@prox-ops/operations/lifecycle/dataDiskProviders';
-import { noteDataDisk } from '@prox-ops/operations/lifecycle/successors';
 import { giveOwnSystemDisk } from '@prox-ops/operations/vm/ownSystemDisk';
 import type { ClusterPlan, NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
@@ -117,7 +116,7 @@ export class ProxmoxResources {
     const stays = [node.upgraded, node.inPlace, node.kept].some((mark) => mark !== undefined);
     const description = stays ? '' : nodeDescription(config, node, known(schematic));
     const order = { cluster: config.cluster.name, node: name, vmId, host, storage, size, ...(slot > 1 && { slot }) };
-    const real = dataDisks.dataDiskProvider(env, PROCESSES);
+    const real = dataDisks.dataDiskProvider(env, PROCESSES, this.run.process.memory);
     const urn = urnOf(DATA_DISK_TYPE, diskHolderName(order));
     const provider: Provider = {
       diff: () => (this.changed.has(urn) ? 'update' : 'same'),
@@ -132,8 +131,7 @@ export class ProxmoxResources {
 
   /** Asks the provider of each data disk whether it differs. One that does has no volume in a preview. */
   async compare(disks: Goal[], entries: Entry[]): Promise<void> {
-    const real = dataDisks.dataDiskProvider(this.run.env, PROCESSES);
-    forgetDataDisks(entries);
+    const real = dataDisks.dataDiskProvider(this.run.env, PROCESSES, this.run.process.memory);
     for (const { urn, inputs } of disks) {
       const old = entries.find((entry) => entry.urn === urn);
       const { changes } = old ? await real.diff('', this.withAccess(old.outputs), this.withAccess(inputs)) : {};
@@ -239,12 +237,6 @@ export class ProxmoxResources {
   private withAccess(inputs: Inputs): never {
     return { ...inputs, proxmox: this.hosts.accessOf(this.run.process) } as never;
   }
-}
-
-/** Each update has a new process, which has not seen the data disks of an earlier one. */
-export function forgetDataDisks(entries: Entry[]): void {
-  for (const { type, inputs } of entries)
-    if (type === DATA_DISK_TYPE) noteDataDisk({ ...(inputs['order'] as { node: string }), host: '' });
 }
 
 function stored({ order, volume }: dataDisks.DataDiskInputs): Inputs {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type ClusterAccess } from '../../../../operations/src/runtime/contract/contract';
 import { DEFAULT_SETTINGS, guardedPools } from '../../../../operations/src/runtime/contract/settings';
 import { type RunContext, runEnvironment } from '../../../../operations/src/runtime/contract/runContext';
-import { forgetAnnouncements, noteGuard, refuseUnguarded } from '../../../../operations/src/step/planRefusal';
+import { lacksGuard, refuseUnguarded } from '../../../../operations/src/step/planRefusal';
 import { withStepSettings } from '../../../../operations/src/step/step';
 import { World } from '../../support/world';
 
@@ -55,21 +55,10 @@ describe('operations/stepSettings', () => {
   it('refuses a direct update that would delete a node without the guard', () => {
     const now = made(LINSTOR, 'thick');
     const off = { ...now, settings: { ...now.settings, linstorGuardEnabled: false } };
-    const noted = (before: typeof now, after: typeof now) => {
-      forgetAnnouncements();
-      noteGuard('w1', before, after);
-    };
-    const refused = /w1 .*LINSTOR guard.*\n.*npx prox-ops roll$/;
-    for (const before of [made(undefined, 'thick'), off]) {
-      noted(before, now);
-      assert.throws(() => refuseUnguarded('w1', {}), refused);
-      refuseUnguarded('w2', {});
-      refuseUnguarded('w1', runEnvironment({ planOnly: true }));
-      refuseUnguarded('w1', run({ settings: now.settings, linstor: LINSTOR }));
-    }
-    for (const after of [off, now]) {
-      noted(now, after);
-      refuseUnguarded('w1', {});
-    }
+    for (const before of [made(undefined, 'thick'), off]) assert.equal(lacksGuard(before, now), true);
+    for (const after of [off, now]) assert.equal(lacksGuard(now, after), false);
+    assert.throws(() => refuseUnguarded('w1', {}), /w1 .*LINSTOR guard.*\n.*npx prox-ops roll$/);
+    refuseUnguarded('w1', runEnvironment({ planOnly: true }));
+    refuseUnguarded('w1', run({ settings: now.settings, linstor: LINSTOR }));
   });
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS } from '../../../../../operations/src/runtime/contract/settings';
 import { join } from '../../../../../operations/src/lifecycle/steps';
 import { leave } from '../../../../../operations/src/migrations/storedProviders';
-import { noteSuccessor, successorOf } from '../../../../../operations/src/lifecycle/successors';
+import { UpdateMemory } from '../../../../../operations/src/lifecycle/updateMemory';
 import { onlyOn } from '../../../storage/world';
 import { claim, deploy, dnsPod, of, STARTING } from '../../../support/controllers';
 import { expectStepError } from '../../../support/expectStepError';
@@ -277,8 +277,9 @@ describe('the plan of an untidy cluster', () => {
     const { ctx, deps } = world.run('run');
     const inputs = world.inputs('w7');
     const update = (next: Record<string, { mapping: string }>) => {
-      noteSuccessor({ node: inputs.node, devices: { next, former: undefined } });
-      return world.clock.run(leave('turn', inputs, { ...ctx, ...successorOf(inputs.node) }, deps));
+      const memory = new UpdateMemory();
+      memory.successors.set(inputs.node.name, { node: inputs.node, devices: { next, former: undefined } });
+      return world.clock.run(leave('turn', inputs, { ...ctx, ...memory.successorOf(inputs.node) }, deps));
     };
     await expectStepError(update({}), /acceptMissing=w7:hostpci0,w7:gpu.intel.com\/i915/);
     await update({ hostpci0: { mapping: 'gpu' } });

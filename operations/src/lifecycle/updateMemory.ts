@@ -1,0 +1,63 @@
+import { omit } from 'es-toolkit/object/omit';
+import { pick } from 'es-toolkit/object/pick';
+import type { RolloutLease } from '../lease/leaseRecord.js';
+import type { NodeTarget, Settings, StepContext } from '../runtime/contract/contract.js';
+
+/** What the program describes for the next VM of a node. */
+interface Successor {
+  node: NodeTarget;
+  /** Why that VM could not be created. */
+  noNewVm?: string | undefined;
+  devices?: StepContext['devices'] | undefined;
+  needs?: StepContext['needs'] | undefined;
+}
+
+/** The settings with which the owner accepts a loss. */
+const WAIVERS = [
+  'expendableVolumes',
+  'safeDrivers',
+  'acceptMissing',
+  'acceptedCephWarnings',
+  'evictUnmanagedPods',
+] as const;
+
+/**
+ * What our providers have learned in one preview or update. The engine gives a delete only the inputs that its resource was
+ * last updated with. But it diffs each node's identity and data disk with the current program first, so the diffs write here
+ * what the deletes need. It does not diff a node that leaves for good.
+ */
+export class UpdateMemory {
+  /** By the name of the node. */
+  readonly successors = new Map<string, Successor>();
+  /** By the name of the node: the host on which its next VM gets a data disk. */
+  readonly dataDiskHosts = new Map<string, string>();
+  /** Those of the stack file. Undefined: no identity was diffed, so nothing is waived. */
+  settings: Settings | undefined;
+  /** The nodes that this update replaces or upgrades. */
+  readonly changed = new Set<string>();
+  /** The nodes that joined without the LINSTOR guard that the stack file now asks for. */
+  readonly unguarded = new Set<string>();
+  /** The nodes that have passed their last check. The engine deletes the guard of their VM next. */
+  readonly pastLastCheck = new Set<string | undefined>();
+  /** The lease before this update. A later read could find the one that this update takes itself. */
+  lease: Promise<RolloutLease | undefined> | undefined;
+  /** Why the last read of the lease has failed. */
+  whyNoLease: string | undefined;
+
+  /** For the leave steps of a node. @throws Error if its VM would be deleted, and the next one could not be created. */
+  successorOf({ name, host }: NodeTarget): Pick<StepContext, 'successor' | 'wantsDataDisk' | 'devices' | 'needs'> {
+    const { node = null, noNewVm, devices, needs } = this.successors.get(name) ?? {};
+    if (noNewVm !== undefined) throw new Error(noNewVm);
+    const wantsDataDisk = this.dataDiskHosts.get(name) === host;
+    return { successor: node, wantsDataDisk, ...(devices && { devices }), ...(needs && { needs }) };
+  }
+
+  /** The owner may have added or withdrawn a waiver since the resource was last updated. */
+  withCurrentWaivers<Inputs extends { settings: Settings }>(inputs: Inputs): Inputs {
+    const current = this.settings && pick(this.settings, WAIVERS);
+    return { ...inputs, settings: { ...omit(inputs.settings, WAIVERS), evictUnmanagedPods: false, ...current } };
+  }
+}
+
+/** States call the providers without arguments, and the engine starts one process for them in each preview or update. */
+export const MEMORY_OF_PROCESS = new UpdateMemory();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { parse } from 'yaml';
 import { NODE } from '../../driver/features/automation/ci/init/steps';
 import { GitSource } from '../package/gitSource';
-import { writeModel } from '../package/model';
+import { LOAD_MODEL, writeModel } from '../package/model';
 import { withNpm } from '../support/installedPackage';
 import { readPage, section } from '../support/manual';
 import { NPM_12 } from '../support/nodePrograms';
@@ -13,7 +13,6 @@ import { temporaryFolder } from '../tools/fakes';
 
 /** With allow-git=root, 11.12 refuses every package from Git. Without it, 12 does. */
 const VERSIONS = ['10.9.4', '11.12.1', '11.19.1', NPM_12];
-const LOAD = `node -p "['prox-ops', '@prox-ops/operations', '@pulumiverse/talos'].map(require).join()"`;
 
 const ALLOW_GIT = /if npm config .*/.exec(section('updating.md', 'Package managers'))![0];
 const README = /^mkdir home [^`]+/m.exec(readPage('../README.md'))![0].replace('\n', `\n${ALLOW_GIT}\n`);
@@ -28,7 +27,10 @@ for (const version of VERSIONS)
 
     async function assertInstalls(cwd: string, script: string, variables: object = {}): Promise<void> {
       rmSync(at('cache'), { recursive: true, force: true });
-      const output = await withNpm(version, cwd, `${script}\n${LOAD}`, { ...variables, npm_config_cache: at('cache') });
+      const output = await withNpm(version, cwd, `${script}\n${LOAD_MODEL}`, {
+        ...variables,
+        npm_config_cache: at('cache'),
+      });
       assert.match(output, /^here,here,here$/m, script);
       rmSync(at('home/node_modules'), { recursive: true, force: true });
     }

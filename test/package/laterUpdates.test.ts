@@ -1,22 +1,19 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import operations from '../../operations/package.json';
 import root from '../../package.json';
-import talos from '../../sdks/talos/package.json';
 import { temporaryFolder } from '../tools/fakes';
 import { npmIn } from '../support/installedPackage';
 import { GitSource } from './gitSource';
-import { writeModel } from './model';
+import { LOAD_MODEL, writeModel } from './model';
 
 describe('an update from this commit to later ones', () => {
   const folder = temporaryFolder();
   const at = (name: string): string => join(folder.path, name);
 
   function assertLoads(mark: string): void {
-    const script = `['prox-ops', '${operations.name}', '${talos.name}'].map((name) => require(name)).join()`;
-    const loaded = execFileSync(process.execPath, ['-p', script], { cwd: at('project'), encoding: 'utf8' });
+    const loaded = execSync(LOAD_MODEL, { cwd: at('project'), encoding: 'utf8' });
     assert.equal(loaded.trim(), [mark, mark, mark].join());
   }
 

@@ -6,7 +6,7 @@ import { bundleDependencies } from '../../package.json';
  * publint reports every `file:` dependency, and its command cannot leave out a rule. These are folders of the tarball,
  * and life.test.ts shows that npm installs them.
  */
-const PACKED = ['@prox-ops/operations', '@pulumiverse/talos', ...bundleDependencies];
+const PACKED = ['@prox-ops/operations', ...bundleDependencies];
 
 function isExpected(message: Message): boolean {
   return message.code === 'LOCAL_DEPENDENCY' && PACKED.includes(message.path[1] ?? '');

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { ToolsError } from './errors';
-import { modulesWith } from './locations';
+import { modulesWith, root } from './locations';
 import { isExecutable } from './probe';
 
 /** A provider plugin of Pulumi, as described in the package.json of its SDK. */
@@ -18,13 +18,10 @@ export const PROVIDERS = ['@muhlba91/pulumi-proxmoxve', '@pulumiverse/talos', '@
 /** SDK package of the provider for add-ons. */
 export const KUBERNETES_PROVIDER = '@pulumi/kubernetes';
 
-/** The plugin of an SDK package that is installed in `project`. */
-export function pluginOf(project: string, sdk: string): Plugin {
-  const modules = modulesWith(sdk, project);
-  if (modules === undefined)
-    throw new ToolsError(
-      `The package ${sdk} is not installed in ${project}. prox-ops does not work with pnpm or Yarn. Next: npm install`,
-    );
+/** The plugin of an SDK that the components load. The project may have another version of that SDK for its own resources. */
+export function pluginOf(sdk: string): Plugin {
+  const modules = modulesWith(sdk, root());
+  if (modules === undefined) throw new ToolsError(`prox-ops lacks its package ${sdk}. Next: npm install`);
   const { pulumi } = JSON.parse(readFileSync(join(modules, sdk, 'package.json'), 'utf8')) as {
     pulumi: Plugin;
   };

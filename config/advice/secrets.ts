@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
-import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { withPulumi } from '@prox-ops/operations/runtime/findings/remedy';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { Problem } from '../problem';
 import { fileNamedBy, readPatchFile } from '../reading/patchFiles';
@@ -74,14 +74,12 @@ function valueAdvice(settings: Mapping, at: Path): string {
   if (String(at[0]).startsWith('prox-ops:') && !at.includes('patches'))
     return 'Remove the secret, because this key cannot be encrypted.';
   const path = at.map(pulumiStep).join('').slice(1);
-  const prepare = `eval "$(${proxOps('env')} || echo false)"`;
   const set = `pulumi config set --secret --path ${shellWord(path)}`;
   const value = String(valueAt(settings, at));
-  if (!value.includes('\n'))
-    return `Encrypt the whole value with this command, which asks for it: ${prepare} && ${set}`;
+  if (!value.includes('\n')) return `Encrypt the whole value with this command, which asks for it: ${withPulumi(set)}`;
   // Pulumi removes one line end, and a node would take the shorter text for a change.
   const input = value.endsWith('\n') ? 'echo | cat FILE -' : 'cat FILE';
-  return `Encrypt the whole value. Save it as FILE outside of the project, and run: ${prepare} && ${input} | ${set}`;
+  return `Encrypt the whole value. Save it as FILE outside of the project, and run: ${withPulumi(`${input} | ${set}`)}`;
 }
 
 function pulumiStep(key: string | number): string {

@@ -1,11 +1,11 @@
 import { missingPlugins } from '../daemon/installed-plugins.js';
 import { EXIT, LabError } from '../daemon/errors.js';
 import { ensureTools, pluginInstallArguments, printProgress, runProgram } from '../../tools/index.js';
-import { projectDirectory, type Output } from './context.js';
+import type { Output } from './context.js';
 
 /** Downloads the provider plugins that are neither installed nor on PATH. @throws LabError when one fails. */
 export async function installPlugins({ out }: Output): Promise<number> {
-  const missing = missingPlugins(projectDirectory(), process.env);
+  const missing = missingPlugins(process.env);
   if (missing.length === 0) {
     out('all provider plugins are installed');
     return EXIT.done;

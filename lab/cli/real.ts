@@ -12,7 +12,7 @@ import { ensureParts } from '../real/parts/index.js';
 import { RELEASES } from '../real/site.js';
 import { addLabSettings } from '../real/stack-patches.js';
 import { LabNetwork } from '../world/network.js';
-import { clientWith, type Output, projectDirectory, type Target } from './context.js';
+import { clientWith, type Output, type Target } from './context.js';
 import { proxOps, runInLab } from './in-lab.js';
 import { startDaemon } from './start-daemon.js';
 import type { UpOptions } from './up.js';
@@ -37,7 +37,7 @@ export async function prepareReal({ name, directory }: Target, options: UpOption
     base: NETWORK.base,
     durations: options.durations,
     ...(options.proxmox && { proxmox: options.proxmox }),
-    ...(options.plugins === 'installed' && { plugins: installedPlugins(projectDirectory(), process.env) }),
+    ...(options.plugins === 'installed' && { plugins: installedPlugins(process.env) }),
     tools: await ensureTools(['pulumi', 'talosctl', 'kubectl'], { progress: printProgress() }),
     real: await ensureParts(warn),
   };

@@ -41,7 +41,7 @@ export async function prepare(
   const project = projectDirectory();
   const nodes = nodeNames(project, options.stackFile);
   const wanted = options.base === undefined ? undefined : new LabNetwork(options.base).base;
-  const plugins = options.plugins === 'installed' ? installedPlugins(project, process.env) : undefined;
+  const plugins = options.plugins === 'installed' ? installedPlugins(process.env) : undefined;
   const tools = await getTools();
   const base = wanted ?? (await freeNetwork(project, baseOf(stackFileOf(project, options.stackFile))));
   return {

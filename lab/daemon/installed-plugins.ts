@@ -1,14 +1,6 @@
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import {
-  findPlugin,
-  pluginInstallArguments,
-  KUBERNETES_PROVIDER,
-  pluginOf,
-  programOf,
-  PROVIDERS,
-  type Plugin,
-} from '../../tools/index.js';
+import { findPlugin, KUBERNETES_PROVIDER, pluginOf, programOf, PROVIDERS, type Plugin } from '../../tools/index.js';
 import { labRoot } from '../locations.js';
 import { EXIT, LabError } from './errors.js';
 
@@ -19,22 +11,22 @@ export const EMULATED = join(labRoot(), 'plugins', 'bin');
 export type InstalledPlugins = Record<string, string>;
 
 /**
- * Finds the provider plugins that the program in `project` needs, on PATH or where Pulumi installs them. Only clusters with
+ * Finds the provider plugins that the program needs, on PATH or where Pulumi installs them. Only clusters with
  * add-ons need the one for Kubernetes: when it is not installed, the emulated plugin is used.
- * @throws LabError listing the missing plugins and the commands that install them.
+ * @throws LabError listing the missing plugins and the command that installs them.
  */
-export function installedPlugins(project: string, env: NodeJS.ProcessEnv): InstalledPlugins {
-  const missing = missingPlugins(project, env);
+export function installedPlugins(env: NodeJS.ProcessEnv): InstalledPlugins {
+  const missing = missingPlugins(env);
   if (missing.length > 0) throw new LabError(missingText(missing), EXIT.usage);
   const found = [...PROVIDERS, KUBERNETES_PROVIDER].map((sdk) => {
-    const plugin = pluginOf(project, sdk);
+    const plugin = pluginOf(sdk);
     return [programOf(plugin), find(plugin, env) ?? join(EMULATED, programOf(plugin))];
   });
   return Object.fromEntries(found) as InstalledPlugins;
 }
 
-export function missingPlugins(project: string, env: NodeJS.ProcessEnv): Plugin[] {
-  return PROVIDERS.map((sdk) => pluginOf(project, sdk)).filter((plugin) => find(plugin, env) === undefined);
+export function missingPlugins(env: NodeJS.ProcessEnv): Plugin[] {
+  return PROVIDERS.map((sdk) => pluginOf(sdk)).filter((plugin) => find(plugin, env) === undefined);
 }
 
 /** Links the plugins into a separate folder, so that putting it first on PATH does not hide other programs. */
@@ -44,13 +36,10 @@ export function linkPlugins(folder: string, plugins: InstalledPlugins): void {
 }
 
 function missingText(missing: Plugin[]): string {
-  const lines = missing.map(
-    (plugin) => `  ${plugin.name} ${plugin.version}: pulumi ${pluginInstallArguments(plugin).join(' ')}`,
-  );
   return [
     'These provider plugins are neither on PATH nor installed by Pulumi:',
-    ...lines,
-    'Run these commands, or install all of them with: npx prox-ops lab plugins',
+    ...missing.map(({ name, version }) => `  ${name} ${version}`),
+    'To install them: npx prox-ops lab plugins',
   ].join('\n');
 }
 

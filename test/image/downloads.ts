@@ -9,7 +9,6 @@ import { pack } from 'tar-stream';
 import { createAuthority, issue } from '../../lab/world/certificates';
 import { catalog } from '../../tools/catalog';
 import { ensureTools, KUBERNETES_PROVIDER, type Plugin, pluginOf, programOf, PROVIDERS } from '../../tools/index';
-import { REPOSITORY } from '../support/stack-files';
 import { CONTAINERFILE } from './files';
 
 export interface Downloads {
@@ -23,7 +22,7 @@ type Files = Record<string, Buffer | string>;
 
 /** Where a container must mount this checkout, for the lab's language host and plugins. */
 export const LAB_CHECKOUT = '/mnt';
-export const PLUGINS = [...PROVIDERS, KUBERNETES_PROVIDER].map((sdk) => pluginOf(REPOSITORY, sdk));
+export const PLUGINS = [...PROVIDERS, KUBERNETES_PROVIDER].map((sdk) => pluginOf(sdk));
 export const HOSTS = ['github.com', 'api.github.com', 'get.pulumi.com'];
 const ARCH = process.arch === 'x64' ? 'amd64' : process.arch;
 

@@ -72,7 +72,7 @@ export class EngineLab {
         ownGitOps,
         tools,
         stack: LAB_STACK,
-        ...(realPlugins && { plugins: installedPlugins(REPOSITORY, process.env) }),
+        ...(realPlugins && { plugins: installedPlugins(process.env) }),
         inventory: { ...productionInventory(network), ...options.inventory },
       });
       return new EngineLab(lab, project, root);

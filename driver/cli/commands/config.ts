@@ -17,6 +17,7 @@ import { nextWindow } from '../../../config/releases/windows';
 import { sayResult } from '../../../tools/print';
 import { proxmoxToken } from '../../engine/access/access';
 import { checkPolicyFile, policyPathOf } from '../../engine/policyPacks/policyConfig';
+import { refuseOutdatedSdk } from '../../engine/project/packages';
 import { openStack, type Project, readableStack } from '../../engine/project/project';
 import { readState } from '../../engine/state/state';
 import { meantSecrets } from '../../plan/rules/runningSecrets';
@@ -38,6 +39,7 @@ import { projectFrom, type CommonOptions } from './options';
 export async function configCheckCommand(options: CommonOptions & { online?: boolean }): Promise<ExitCode> {
   const project = projectFrom(options);
   const { stackFile } = project;
+  refuseOutdatedSdk(project.directory);
   const read = withFilesChecked(await checkStackFile(stackFile, { runsSops: true }), project);
   const ofStack = await withOtherStacks(await withFailures(await withPatchesChecked(read), project), project);
   const checked = await withPoliciesChecked(ofStack, project);

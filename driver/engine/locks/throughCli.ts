@@ -1,4 +1,5 @@
 import type { Stack } from '@pulumi/pulumi/automation';
+import { withPulumi } from '@prox-ops/operations/runtime/findings/remedy';
 import { CommandError, ExitCode, messageOf } from '../../run/exit';
 import { isService, requireBackend } from '../project/backend';
 import { callPulumi, type CliPlace } from '../pulumi/engineCommand';
@@ -23,7 +24,7 @@ export function cliLocks({ name, workspace }: Pick<Stack, 'name' | 'workspace'>)
       if (other)
         throw new CommandError(
           `The stack's lock stays, because Pulumi could only remove it together with that of ${describeLock(other)}. ` +
-            `When both runs have ended: pulumi cancel --stack ${name}`,
+            `When both runs have ended: ${withPulumi(`pulumi cancel --stack ${name}`)}`,
           ExitCode.held,
         );
       await callPulumi(place, ['cancel', '--yes', '--stack', name]);

@@ -1,4 +1,5 @@
 import { delimiter, dirname } from 'node:path';
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import {
   defaultCacheDirectory,
   findPlugin,
@@ -14,7 +15,9 @@ import { SemVer } from 'semver';
 import { catalog } from '../../../tools/catalog';
 import { ensureDownload } from '../../../tools/ensure';
 import { warn } from '../../../tools/print';
+import { executablesOnPath } from '../../../tools/probe';
 import { CommandError, messageOf, orFail } from '../../run/exit';
+import { requirePackages } from '../project/packages';
 import { runPulumi } from './pulumiCli';
 import { provideTalosctl } from '../access/talosctl';
 
@@ -56,17 +59,20 @@ function notInstalled(error: unknown): never {
 const RATE_LIMIT =
   'GitHub allows an address 60 requests an hour without a token. Set GITHUB_TOKEN to a token without any permissions, or try again in an hour.';
 
-/** Installs missing provider plugins, in the versions of package.json. @throws CommandError. */
+/** Installs missing provider plugins, once the project's packages can run the program. @throws CommandError. */
 export async function installPlugins(project: string, install = runPulumi, report = warn): Promise<void> {
+  requirePackages(project);
   for (const sdk of [...PROVIDERS, KUBERNETES_PROVIDER]) {
-    const plugin = orFail(ToolsError, () => pluginOf(project, sdk));
+    const plugin = orFail(ToolsError, () => pluginOf(sdk));
     if (findPlugin(plugin, process.env) !== undefined) continue;
     const command = pluginInstallArguments(plugin);
     report(`Installing the provider plugin ${plugin.name} ${plugin.version} …`);
     await install(command, project, process.env).catch((error: unknown) => {
+      // The user's shell does not find a CLI that prox-ops has downloaded.
+      const cli = shellWord(executablesOnPath('pulumi')[0] ?? 'pulumi');
       const advice = /rate limit/i.test(messageOf(error))
         ? RATE_LIMIT
-        : `Without a network, download its archive on another machine, then run: pulumi ${command.join(' ')} --file ARCHIVE`;
+        : `Without a network, download its archive on another machine, then run: ${cli} ${command.join(' ')} --file ARCHIVE`;
       throw new CommandError(
         `Could not install the provider plugin ${plugin.name} ${plugin.version}: ${messageOf(error)}\n${advice}`,
       );

@@ -3,6 +3,7 @@ import { mkdir, mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { exportFlux } from '@prox-ops/operations/addOns/fluxExport';
 import { firstAnswer } from '@prox-ops/operations/clients/session';
+import { withPulumi } from '@prox-ops/operations/runtime/findings/remedy';
 import { keepSnapshot } from '@prox-ops/operations/etcd/snapshot';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { stringify } from 'yaml';
@@ -179,7 +180,7 @@ function exactPassphrase({ directory }: Project): Promise<string | undefined> {
     onError([Unreadable], () => {
       throw new Blocked(
         'No backup was saved, because the file with the passphrase of the state is not UTF-8, so the archive could not open ' +
-          'the state. Choose a new passphrase, and save it as UTF-8: pulumi stack change-secrets-provider passphrase',
+          `the state. Choose a new passphrase, and save it as UTF-8: ${withPulumi('pulumi stack change-secrets-provider passphrase')}`,
       );
     }),
   );

@@ -3,7 +3,6 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EMULATED, installedPlugins, linkPlugins, missingPlugins } from '../../../lab/daemon/installed-plugins.js';
-import { REPOSITORY } from '../../support/stack-files';
 
 describe('lab with installed provider plugins', () => {
   let root: string;
@@ -18,18 +17,15 @@ describe('lab with installed provider plugins', () => {
     return path;
   };
   const env = (path = ''): NodeJS.ProcessEnv => ({ HOME: root, PATH: path });
-  const version = (name: string): string =>
-    missingPlugins(REPOSITORY, env()).find((plugin) => plugin.name === name)?.version ?? '';
+  const version = (name: string): string => missingPlugins(env()).find((plugin) => plugin.name === name)?.version ?? '';
 
-  it('lists each missing plugin with its version and the command that installs it', () => {
+  it('lists each missing plugin with its version and the command that installs them', () => {
     assert.throws(
-      () => installedPlugins(REPOSITORY, env()),
+      () => installedPlugins(env()),
       ({ message }: Error) => {
-        const install = 'pulumi plugin install resource';
-        const server = '--server github://api.github.com/pulumiverse';
-        assert.match(message, /proxmoxve \d+\.\d+\.\d+: pulumi plugin install resource proxmoxve \d/);
-        assert.ok(message.includes(`talos ${version('talos')}: ${install} talos ${version('talos')} ${server}`));
-        assert.ok(message.includes(`command ${version('command')}: ${install} command ${version('command')}\n`));
+        assert.match(message, /proxmoxve \d+\.\d+\.\d+\n[^]*: npx prox-ops lab plugins$/);
+        assert.ok(message.includes(`talos ${version('talos')}\n`));
+        assert.ok(message.includes(`command ${version('command')}\n`));
         assert.doesNotMatch(message, /kubernetes/);
         return true;
       },
@@ -40,7 +36,7 @@ describe('lab with installed provider plugins', () => {
     const proxmoxve = executable('bin', 'proxmoxve');
     const talos = executable(`.pulumi/plugins/resource-talos-v${version('talos')}`, 'talos');
     const command = executable('bin', 'command');
-    assert.deepEqual(installedPlugins(REPOSITORY, env(join(root, 'bin'))), {
+    assert.deepEqual(installedPlugins(env(join(root, 'bin'))), {
       'pulumi-resource-proxmoxve': proxmoxve,
       'pulumi-resource-talos': talos,
       'pulumi-resource-command': command,
@@ -50,7 +46,7 @@ describe('lab with installed provider plugins', () => {
 
   it('ignores other versions, and the emulated plugins that `lab env` puts on PATH', () => {
     executable('.pulumi/plugins/resource-talos-v0.0.1', 'talos');
-    const names = missingPlugins(REPOSITORY, env(EMULATED)).map(({ name }) => name);
+    const names = missingPlugins(env(EMULATED)).map(({ name }) => name);
     assert.deepEqual(names, ['proxmoxve', 'talos', 'command']);
   });
 

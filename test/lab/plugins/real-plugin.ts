@@ -5,7 +5,6 @@ import * as grpc from '@grpc/grpc-js';
 import { EngineService } from '@pulumi/pulumi/proto/engine_grpc_pb.js';
 import { Empty } from 'google-protobuf/google/protobuf/empty_pb.js';
 import { installedPlugins } from '../../../lab/daemon/installed-plugins.js';
-import { REPOSITORY } from '../../support/stack-files.js';
 
 /** Whether the tests run against the real plugins, to show that the emulated ones behave like them. */
 export const REAL_PLUGINS: boolean = process.env['PROX_OPS_TEST_PLUGINS'] === 'installed';
@@ -17,7 +16,7 @@ export interface Listening {
 
 /** Starts the installed plugin of a provider as the engine does. */
 export async function startRealPlugin(name: string): Promise<Listening> {
-  const program = installedPlugins(REPOSITORY, process.env)[`pulumi-resource-${name}`];
+  const program = installedPlugins(process.env)[`pulumi-resource-${name}`];
   if (program === undefined) throw new Error(`prox-ops uses no provider with the name ${name}.`);
   const engine = await startLogSink();
   const child = spawn(program, [`127.0.0.1:${engine.port}`], { stdio: ['ignore', 'pipe', 'inherit'] });

@@ -59,7 +59,12 @@ export function proxOps(words: string, command = runningCommand()): string {
   return ['npx prox-ops', name, ...kept, ...rest, ...stackFlags].join(' ');
 }
 
-/** The same for the chosen nodes that are left. Only while none of them is half changed: it might be replaced again. */
+/** A line for the shell that calls Pulumi directly. The shell may have neither the CLI nor the variables of the stack. */
+export function withPulumi(line: string): string {
+  return `eval "$(${proxOps('env')} || echo false)" && ${line}`;
+}
+
+/** `proxOps` for the chosen nodes that are left. Only while none of them is half changed: it might be replaced again. */
 export function forSameNodes(words: string, command = runningCommand()): string {
   const [name = '', ...rest] = words.split(' ');
   return proxOps([name, ...(command.nodeFlags ?? []), ...rest].join(' '), command);

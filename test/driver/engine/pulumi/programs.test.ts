@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { mock } from 'node:test';
@@ -15,8 +16,10 @@ import { provideTalosctl, shellTalosctl } from '../../../../driver/engine/access
 import { unreadableState } from '../../../../driver/engine/state/unreadableState';
 import { exportLines, shellChanges } from '../../../../driver/cli/shellVariables';
 import { CommandError, ExitCode } from '../../../../driver/run/exit';
+import { dependencies } from '../../../../package.json';
 import { Downloader } from '../../../../tools/download';
 import { pinnedTool } from '../../../../tools/pins';
+import { pluginOf } from '../../../../tools/plugins';
 import { restoredEnvironment, script, temporaryFolder } from '../../../tools/fakes';
 
 async function serveInsteadOf(site: string, server: Server) {
@@ -212,36 +215,55 @@ describe('programs that the driver needs', () => {
   });
 
   describe('provider plugins', () => {
+    const ours = (sdk: string): string => pluginOf(sdk).version;
+    const offline = () => Promise.reject(new CommandError('pulumi plugin install failed:\nno such host'));
+
+    function installInProject(name: string, manifest: object): void {
+      mkdirSync(join(folder.path, 'node_modules', name), { recursive: true });
+      writeFileSync(join(folder.path, 'node_modules', name, 'package.json'), JSON.stringify(manifest));
+    }
+
     beforeEach(() => {
       process.env.HOME = folder.path;
-      const sdks = { '@muhlba91/pulumi-proxmoxve': 'proxmoxve', '@pulumiverse/talos': 'talos' };
-      const others = { '@pulumi/command': 'command', '@pulumi/kubernetes': 'kubernetes' };
-      for (const [sdk, name] of Object.entries({ ...sdks, ...others })) {
-        mkdirSync(join(folder.path, 'node_modules', sdk), { recursive: true });
-        const server = name === 'proxmoxve' ? { server: 'github://api.github.com/muhlba91' } : {};
-        const manifest = { pulumi: { resource: true, name, version: '1.2.3', ...server } };
-        writeFileSync(join(folder.path, 'node_modules', sdk, 'package.json'), JSON.stringify(manifest));
-      }
-      script(join(folder.path, 'pulumi/plugins/resource-command-v1.2.3'), 'pulumi-resource-command', '');
-      script(join(folder.path, 'pulumi/plugins/resource-kubernetes-v1.0.0'), 'pulumi-resource-kubernetes', '');
+      installInProject('@prox-ops/operations', { version: '1.0.0' });
+      const plugins = join(folder.path, 'pulumi/plugins');
+      script(join(plugins, `resource-command-v${ours('@pulumi/command')}`), 'pulumi-resource-command', '');
+      script(join(plugins, 'resource-kubernetes-v1.0.0'), 'pulumi-resource-kubernetes', '');
       script(join(folder.path, 'bin'), 'pulumi-resource-talos', '');
       process.env.PATH = join(folder.path, 'bin');
     });
 
-    it('are installed by Pulumi in the versions of their SDKs, unless the engine finds them', async () => {
+    it("are installed in the versions of our SDKs, and not the project's, unless the engine finds them", async () => {
+      installInProject('@pulumi/kubernetes', { version: '1.0.0', pulumi: { name: 'kubernetes', version: '1.0.0' } });
       const commands: string[] = [];
       await installPlugins(folder.path, async (args) => `${commands.push(args.join(' '))}`, report);
       assert.deepEqual(commands, [
-        'plugin install resource proxmoxve 1.2.3 --server github://api.github.com/muhlba91',
-        'plugin install resource kubernetes 1.2.3',
+        `plugin install resource proxmoxve ${dependencies['@muhlba91/pulumi-proxmoxve']} --server github://api.github.com/muhlba91/pulumi-proxmoxve`,
+        `plugin install resource kubernetes ${dependencies['@pulumi/kubernetes']}`,
       ]);
     });
 
-    it('can be installed from an archive without a network', async () => {
-      const offline = () => Promise.reject(new CommandError('pulumi plugin install failed:\nno such host'));
+    it('can be installed from an archive without a network, by a shell that has no pulumi', async () => {
+      script(join(folder.path, 'our cache'), 'pulumi', 'echo "$@"');
+      process.env.PATH += `:${join(folder.path, 'our cache')}`;
+      await assert.rejects(installPlugins(folder.path, offline, report), ({ message }: Error) => {
+        const advice = /no such host\n.*then run: (.*)/.exec(message)![1]!;
+        const called = execFileSync('/bin/sh', ['-c', advice], { env: { PATH: '/nowhere' }, encoding: 'utf8' });
+        assert.match(called, /^plugin install resource proxmoxve .* --file ARCHIVE$/m);
+        return true;
+      });
+    });
+
+    it('are not installed for a project whose Pulumi SDK is too old to run the guards', async () => {
+      installInProject('@pulumi/pulumi', { version: '3.181.0' });
+      const message = new RegExp(`3\\.181\\.0.*: npm install @pulumi/pulumi@${sdkVersion}$`);
+      await assert.rejects(installPlugins(folder.path, offline, report), { exitCode: ExitCode.blocked, message });
+    });
+
+    it('are not installed for a project in which the provider code of a state would not load', async () => {
       await assert.rejects(
-        installPlugins(folder.path, offline, report),
-        /no such host\n.*proxmoxve 1\.2\.3 .*--file ARCHIVE/,
+        installPlugins(join(tmpdir(), 'none'), offline, report),
+        /operations is not installed.*pnpm/,
       );
     });
 

@@ -21,6 +21,7 @@ import { type DueInstallation, Installations } from './installations';
 import type { FirstBuild } from './lifecycle/firstBuild';
 import { kubernetesGuards, type KubernetesGuards } from './lifecycle/kubernetesGuards';
 import { awaitOutput } from './lifecycle/settingsGuards';
+import { resourceHook } from './mocks';
 import { ownedBy } from './ownedObjects';
 import { hasNvidiaGpu } from '../config/nodes/variants';
 
@@ -88,7 +89,7 @@ export class AddOns extends Component<AddOnsArgs> {
     const { tool } = config.gitops;
     const name = `${this.prefix}-gitops`;
     let isAdded = false;
-    const noteAdded = new pulumi.ResourceHook('gitops-is-added', () => void (isAdded = true), { onDryRun: true });
+    const noteAdded = resourceHook('gitops-is-added', () => void (isAdded = true), { onDryRun: true });
     // The state gets the component only right before its record: a component without one counts as installed.
     const options = { parent: this, hooks: { beforeCreate: [noteAdded] }, dependsOn: dependAfter([this.provider], []) };
     const args = { config: config.gitops, key, object, hooks: this.guards.gitops(tool), nodes, prepared, timeout };

@@ -1,43 +1,30 @@
+import type * as proxmox from '@muhlba91/pulumi-proxmoxve';
+import { VERSION_OUTPUTS } from '@prox-ops/operations/migrations/state';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { teardownLeftBehind } from '@prox-ops/operations/runtime/contract/teardown';
 import * as pulumi from '@pulumi/pulumi';
 import { named } from '@prox-ops/operations/runtime/words';
-import { load } from '../config/load';
+import { load, loadForUnitTest } from '../config/load';
 import { requestToAdopt } from '../config/migrations/adopted';
 import { readSharing } from '../config/run/copies';
 import { withRunChoices } from '../config/run/nodeChoices';
 import { narrowToTargets } from '../config/run/narrowing';
+import { outdatedSdk } from '../config/run/projectPackages';
 import { planCluster, type ClusterPlan, type NodePlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { dependAfter } from './after';
-import {
-  type ClusterNode,
-  clusterNodeOf,
-  type NodeMember,
-  nodeMember,
-  type TemplateMember,
-  templateMember,
-} from './members';
+import { clusterNodeOf, nodeMember, templateMember } from './members';
+import { hasMocks } from './mocks';
 import { PlannedCluster } from './plannedCluster';
-
-export type { ClusterNode } from './members';
-
-/** A summary of the stack file, without secrets. */
-export interface ClusterFacts {
-  name: string;
-  /** URL of the Kubernetes API. */
-  endpoint: string;
-  /** The two release slots, and which one is active. */
-  releases: StackConfig['releases'];
-  nodes: ClusterNode[];
-}
-
-/**
- * The one option of Pulumi that a cluster takes. Others would reach its VMs and lifecycle steps: `protect` stops every upgrade,
- * and `retainOnDelete` skips the drain, which is the deletion of a step.
- */
-export type ClusterOptions = Pick<pulumi.ComponentResourceOptions, 'dependsOn'>;
+import type {
+  ClusterFacts,
+  ClusterNode,
+  ClusterOptions,
+  NodeMember,
+  TalosSecrets,
+  TemplateMember,
+} from './publicTypes';
 
 /**
  * The Talos cluster that the stack file describes. A stack has one. The program must export `kubeconfig` and
@@ -47,7 +34,20 @@ export type ClusterOptions = Pick<pulumi.ComponentResourceOptions, 'dependsOn'>;
  * const cluster = new Cluster('home');
  * export const { kubeconfig, talosconfig } = cluster;
  */
-export class Cluster extends PlannedCluster {
+export class Cluster extends pulumi.ComponentResource {
+  /**
+   * Admin kubeconfig. Secret. It has its value once the Kubernetes API answers, which is before the nodes are Ready. It has none
+   * while a restore has not started etcd; that update skips your resources.
+   */
+  readonly kubeconfig: pulumi.Output<string>;
+  /** Admin talosconfig. Secret. It has its value once the first control plane has accepted it. */
+  readonly talosconfig: pulumi.Output<string>;
+  /** The cluster's CAs, keys and tokens. They exist before the first node. */
+  readonly secrets: TalosSecrets;
+  /** For `dependsOn`. Exists once Talos has accepted the request to start etcd, which is before the Kubernetes API answers. */
+  readonly bootstrap: pulumi.Resource;
+  /** Has the endpoint and the token of the stack. Undefined if the stack file has no Proxmox. */
+  readonly proxmoxProvider: proxmox.Provider | undefined;
   /**
    * All nodes as the stack file describes them, also while a rollout updates only one of them. It waits for no machine, because a
    * DHCP server or a load balancer needs it first.
@@ -57,6 +57,7 @@ export class Cluster extends PlannedCluster {
   readonly facts: ClusterFacts;
   /** The templates of both release slots. Empty if all nodes are physical machines. */
   readonly templates: readonly TemplateMember[];
+  private readonly planned: PlannedCluster;
   private readonly members: ReadonlyMap<string, NodeMember>;
   private inKubernetes: pulumi.CustomResourceOptions | undefined;
 
@@ -69,20 +70,27 @@ export class Cluster extends PlannedCluster {
     // With PROX_OPS_TEARDOWN, an update would skip the lifecycle steps, and delete nodes without draining them.
     const teardown = teardownLeftBehind();
     if (teardown !== undefined) throw new pulumi.RunError(teardown);
-    const loaded = load();
+    const loaded = hasMocks() ? loadForUnitTest() : load();
     const { config } = loaded;
     checkArguments(config.cluster.name, name, args, opts);
     const run = runContext();
-    if (Object.keys(run).length === 0) refuseDirectUpdate(config);
+    if (Object.keys(run).length === 0 && !hasMocks()) refuseDirectUpdate(config);
     const plan = withRunChoices(planCluster(config), run);
-    const planned = { ...loaded, plan: narrowToTargets(plan, run.onlyNodes), beforeKubernetes: run.beforeKubernetes };
-    super(config.cluster.name, planned, opts);
+    super('prox-ops:cluster:Cluster', config.cluster.name, {}, opts);
+    const ofRun = { plan: narrowToTargets(plan, run.onlyNodes), beforeKubernetes: run.beforeKubernetes };
+    const planned = (this.planned = new PlannedCluster({ ...loaded, ...ofRun }, { parent: this }));
+    this.registerOutputs({ ...VERSION_OUTPUTS });
+    this.kubeconfig = planned.kubeconfig;
+    this.talosconfig = planned.talosconfig;
+    this.secrets = planned.secrets;
+    this.bootstrap = planned.bootstrap;
+    this.proxmoxProvider = planned.proxmox;
     this.facts = factsOf(config, plan);
     this.nodes = pulumi.output(this.facts.nodes);
-    this.templates = plan.templates.map((template) => templateMember(template, () => this.vmOf(template)));
+    this.templates = plan.templates.map((template) => templateMember(template, () => planned.vmOf(template)));
     const templateOf = (node: NodePlan) => plan.templates.find(({ key }) => key === node.template);
     this.members = new Map(
-      plan.nodes.map((node) => [node.name, nodeMember(node, () => this.resourcesOf(node, templateOf(node)))]),
+      plan.nodes.map((node) => [node.name, nodeMember(node, () => planned.resourcesOf(node, templateOf(node)))]),
     );
   }
 
@@ -109,10 +117,11 @@ export class Cluster extends PlannedCluster {
     if (this.inKubernetes) return this.inKubernetes;
     // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded late, because the Kubernetes SDK is large
     const { kubernetesProvider, NO_CLUSTER } = require('./addOns') as typeof import('./addOns');
-    const { prefix, running } = this;
+    const { running } = this.planned;
+    const { name } = this.facts;
     const kubeconfig = running?.kubeconfig ?? NO_CLUSTER;
     const options = { parent: this, dependsOn: dependAfter(running?.joined ?? [], []) };
-    const provider = kubernetesProvider(`${prefix}-applications`, prefix, kubeconfig, options);
+    const provider = kubernetesProvider(`${name}-applications`, name, kubeconfig, options);
     this.inKubernetes = { provider, ...(running && { deletedWith: running.bootstrap }) };
     return this.inKubernetes;
   }
@@ -120,7 +129,8 @@ export class Cluster extends PlannedCluster {
 
 /** The driver checks these itself, and first finishes the nodes of an earlier run. */
 function refuseDirectUpdate(config: StackConfig): void {
-  const refusal = readSharing(pulumi.getRootDirectory(), pulumi.getStack()).refusal ?? requestToAdopt(config);
+  const directory = pulumi.getRootDirectory();
+  const refusal = outdatedSdk(directory) ?? readSharing(directory, pulumi.getStack()).refusal ?? requestToAdopt(config);
   if (refusal !== undefined) throw new pulumi.RunError(refusal);
 }
 

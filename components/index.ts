@@ -1,6 +1,5 @@
 /** What `import ... from 'prox-ops'` gives. Loading it reads no stack and creates no resource. See docs/library.md. */
 export { Cluster } from './cluster';
-export type { ClusterFacts, ClusterNode, ClusterOptions } from './cluster';
 // Only the types: a part that is constructed alone would lack the guards of the others.
-export type { ConfigurationResource, NodeMember, TemplateMember, VmResource } from './members';
-export type { TalosSecrets } from './talosSecrets';
+export type { ClusterFacts, ClusterNode, ClusterOptions, NodeMember, TemplateMember } from './publicTypes';
+export type { ConfigurationResource, TalosSecrets, VmResource } from './publicTypes';

@@ -10,6 +10,7 @@ import * as pulumi from '@pulumi/pulumi';
 import type { NodePlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { textIn, awaitOutput } from './lifecycle/settingsGuards';
+import { resourceHook } from './mocks';
 
 /**
  * A hook that refuses a machine configuration with other subnets, volumes and the like, already in the preview. For a
@@ -44,5 +45,5 @@ export function permanentSettingsGuard(
     const found = settingRefusals(name, changes, metal ? 'never' : isPreview && stored === '' ? 'now' : 'possible');
     if (found.length > 0) throw new Error(found.map((one) => `${one.message} ${one.next?.text ?? ''}`).join('\n'));
   };
-  return new pulumi.ResourceHook(`${name}-keeps-permanent-settings`, check, { onDryRun: true });
+  return resourceHook(`${name}-keeps-permanent-settings`, check, { onDryRun: true });
 }

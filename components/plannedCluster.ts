@@ -1,5 +1,4 @@
 import * as proxmox from '@muhlba91/pulumi-proxmoxve';
-import { VERSION_OUTPUTS } from '@prox-ops/operations/migrations/state';
 import type { LifecycleInputs } from '@prox-ops/operations/runtime/contract/contract';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import * as pulumi from '@pulumi/pulumi';
@@ -9,7 +8,6 @@ import { linstorAccess } from '../config/addOns/linstorAccess';
 import { targetOf, wantsAddOns, type ClusterPlan, type NodePlan, type TemplatePlan } from '../config/plan';
 import { forThisRun } from '../config/run/overrides';
 import type { StackConfig } from '../config/schema';
-import { Component } from './component';
 import type { AddOns } from './addOns';
 import { FirstBuild } from './lifecycle/firstBuild';
 import { vmGuards, type VmGuards } from './lifecycle/vmGuards';
@@ -23,7 +21,7 @@ import { refuseUnfinishedRebuild } from '../config/run/rebuildRecord';
 import { etcdGuard } from './lifecycle/etcdGuard';
 import { ownerGuards, type OwnerGuards } from './lifecycle/ownerGuards';
 import { guardedNode } from './nodeVm';
-import type { ResourcesOfNode } from './members';
+import type { ResourcesOfNode } from './publicTypes';
 import { afterApi, afterResource, unknownIfSkipped, unknownOutput } from './usable';
 
 export interface ClusterArgs {
@@ -45,38 +43,31 @@ interface Running extends BootstrapOutputs {
   joined: pulumi.Resource[];
 }
 
-/** The whole cluster: templates, secrets, nodes with their lifecycle, control plane. */
-export class PlannedCluster extends Component<ClusterArgs> {
-  /**
-   * Admin kubeconfig. Secret. It has its value once the Kubernetes API answers, which is before the nodes are Ready. It has none
-   * while a restore has not started etcd; that update skips your resources.
-   */
+/** Creates the parts below a `Cluster`: templates, secrets, nodes with their lifecycle, control plane. */
+export class PlannedCluster {
   readonly kubeconfig: pulumi.Output<string>;
-  /** Admin talosconfig. Secret. It has its value once the first control plane has accepted it. */
   readonly talosconfig: pulumi.Output<string>;
-  /** The cluster's CAs, keys and tokens. They exist before the first node. */
   readonly secrets: TalosSecrets;
-  /** For `dependsOn`. Exists once Talos has accepted the request to start etcd, which is before the Kubernetes API answers. */
   readonly bootstrap: pulumi.Resource;
-  /** Has the endpoint and the token of the stack. Undefined if the stack file has no Proxmox. */
-  readonly proxmoxProvider: proxmox.Provider | undefined;
+  readonly proxmox: proxmox.Provider;
   /** The bootstrap of etcd, and the last join step of each node. Undefined in an update that ends before the bootstrap. */
-  protected readonly running: Running | undefined;
+  readonly running: Running | undefined;
   private readonly nodeTemplates: NodeTemplates;
   private readonly talosNodes = new Map<string, TalosNode>();
   private readonly joinSteps = new Map<string, JoinSteps>();
   private readonly controlPlane: ControlPlane;
-  private readonly proxmox: proxmox.Provider;
   private readonly talos: talos.Provider;
   private readonly guards: VmGuards;
   private readonly ownerGuards: OwnerGuards;
   private readonly access: pulumi.Output<LifecycleInputs['access']>;
 
-  constructor(name: string, args: ClusterArgs, opts?: pulumi.ComponentResourceOptions) {
-    super('prox-ops:cluster:Cluster', name, args, opts);
-    this.proxmox = this.proxmoxProvider = this.createProxmoxProvider();
+  constructor(
+    private readonly args: ClusterArgs,
+    private readonly below: { parent: pulumi.Resource },
+  ) {
+    this.proxmox = this.createProxmoxProvider();
     const { config, plan, proxmoxToken } = args;
-    const below = { parent: this };
+    const { name } = config.cluster;
     this.talos = new talos.Provider('talos', { imageFactoryUrl: config.talos.imageFactory }, below);
     this.guards = vmGuards(config.proxmox.endpoint, proxmoxToken, config.releases, async (access, inputs) =>
       (await import('./replacementWarning.js')).replacementWarning(forThisRun(config), access, inputs),
@@ -93,14 +84,13 @@ export class PlannedCluster extends Component<ClusterArgs> {
     this.bootstrap = this.running?.bootstrap ?? this.controlPlane;
     this.kubeconfig = this.usableKubeconfig();
     this.talosconfig = afterResource(this.secrets.talosconfig, this.running?.bootstrap ?? this.first().configured);
-    this.registerOutputs({ ...VERSION_OUTPUTS });
   }
 
   /**
    * The resources of a node for the owner's program. If a targeted update has left the node out of the plan, this adds it. It
    * is no target, so the engine only returns what the state has.
    */
-  protected resourcesOf(node: NodePlan, template: TemplatePlan | undefined): ResourcesOfNode {
+  resourcesOf(node: NodePlan, template: TemplatePlan | undefined): ResourcesOfNode {
     if (template) this.nodeTemplates.describe(template);
     const { vm, configured } = this.describeNode(node);
     const joined = this.running ? this.join(node).joined : this.controlPlane;
@@ -108,7 +98,7 @@ export class PlannedCluster extends Component<ClusterArgs> {
   }
 
   /** The same for a template. */
-  protected vmOf(template: TemplatePlan): proxmox.VmLegacy {
+  vmOf(template: TemplatePlan): proxmox.VmLegacy {
     return unknownIfSkipped(this.nodeTemplates.describe(template));
   }
 
@@ -119,7 +109,7 @@ export class PlannedCluster extends Component<ClusterArgs> {
     return new proxmox.Provider(
       'proxmox',
       { endpoint: runContext().proxmoxStandIn ?? config.proxmox.endpoint, apiToken: proxmoxToken, insecure: false },
-      { parent: this },
+      this.below,
     );
   }
 
@@ -128,7 +118,7 @@ export class PlannedCluster extends Component<ClusterArgs> {
     const { guards, ownerGuards, proxmox, talos } = this;
     const ownership = { owner: this.secrets.owner, access: this.access, ownerGuards };
     const args = { config, templates: plan.templates, guards, proxmox, talos, ...ownership };
-    return new NodeTemplates(`${name}-templates`, args, { parent: this });
+    return new NodeTemplates(`${name}-templates`, args, this.below);
   }
 
   /** The first call adds the node to the program, without its join steps. */
@@ -138,7 +128,7 @@ export class PlannedCluster extends Component<ClusterArgs> {
     const { config, plan } = this.args;
     const { nodeTemplates: templates, secrets, guards, ownerGuards, proxmox, talos } = this;
     const parts = { templates, secrets, access: this.access, guards, ownerGuards, proxmox, talos };
-    const created = new TalosNode({ config, endpoint: plan.endpoint, node, ...parts }, { parent: this });
+    const created = new TalosNode({ config, endpoint: plan.endpoint, node, ...parts }, this.below);
     this.talosNodes.set(node.name, created);
     return created;
   }
@@ -189,7 +179,7 @@ export class PlannedCluster extends Component<ClusterArgs> {
     // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded late, on purpose
     const { AddOns } = require('./addOns') as typeof import('./addOns');
     const args = { config, plan, kubeconfig, cilium, gitopsKey, firstBuild, cluster: bootstrap };
-    return new AddOns(`${name}-add-ons`, args, { parent: this });
+    return new AddOns(`${name}-add-ons`, args, this.below);
   }
 
   /**

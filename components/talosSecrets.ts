@@ -6,6 +6,7 @@ import type { ClusterPlan } from '../config/plan';
 import { isSopsFile } from '../config/reading/sops';
 import type { StackConfig } from '../config/schema';
 import { ownerHash } from '@prox-ops/operations/clients/proxmox/ownershipTag';
+import { resourceHook } from './mocks';
 
 export interface TalosSecretsArgs {
   config: StackConfig;
@@ -15,16 +16,10 @@ export interface TalosSecretsArgs {
 
 /** The cluster's identity. Protected and retained: without it the cluster must be rebuilt, even if all disks are intact. */
 export class TalosSecrets extends pulumi.ComponentResource {
-  /** Secret. The CAs, keys and tokens of the cluster. */
   readonly machineSecrets: pulumi.Output<talos.types.output.machine.MachineSecrets>;
-  /** Secret. The administrator's certificate for the Talos API. */
   readonly clientConfiguration: pulumi.Output<talos.types.output.machine.ClientConfiguration>;
-  /** Secret. It depends only on the Talos secrets, so it exists before the first node. `Cluster.talosconfig` waits. */
   readonly talosconfig: pulumi.Output<string>;
-  /**
-   * See `ownerHash`. It is no secret. In the first preview it is undefined, and not unknown: for one unknown tag, the provider
-   * would hide all tags of a VM from the policies.
-   */
+  /** Undefined in the first preview, and not unknown: for one unknown tag, the provider would hide all tags of a VM from the policies. */
   readonly owner: pulumi.Output<string | undefined>;
 
   constructor(name: string, { config, plan, provider }: TalosSecretsArgs, opts?: pulumi.ComponentResourceOptions) {
@@ -64,7 +59,7 @@ export class TalosSecrets extends pulumi.ComponentResource {
 function importOptions(file: string): pulumi.CustomResourceOptions {
   // The path to import is not resolved, because the engine treats another path as another import.
   if (!isSopsFile(resolve(pulumi.getRootDirectory(), file))) return { import: file };
-  const refuse = new pulumi.ResourceHook('secrets-are-imported', () => {
+  const refuse = resourceHook('secrets-are-imported', () => {
     throw new Error(
       `The Talos secrets in ${file} are not imported yet, because Pulumi cannot decrypt that file. ` +
         `Run ${proxOps(`secrets import ${file}`)} first.`,

@@ -1,8 +1,10 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import * as pulumi from '@pulumi/pulumi';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { readSavedText } from './reading/textFile';
+import { mapping } from './reading/values';
+import { yamlValue } from './reading/yaml';
 import { savedAccess } from './run/savedAccess';
 import { STACK_KEYS, type StackConfig } from './schema';
 import { pastedToken, PROXMOX_TOKEN } from './values/secretKeys';
@@ -32,6 +34,24 @@ export function load(): LoadedStackFile {
   });
 }
 
+/**
+ * The same under Pulumi's mocks, which have no configuration. It reads the stack file in the working directory, except for the
+ * sections that the test has set. It reads no credential, and decrypts nothing.
+ */
+export function loadForUnitTest(): LoadedStackFile {
+  const files = readdirSync('.').filter((name) => /^Pulumi\..+\.yaml$/.test(name));
+  const file = files.length === 1 ? files[0] : files.find((name) => name === `Pulumi.${pulumi.getStack()}.yaml`);
+  const inFile = file === undefined ? {} : mapping(mapping(yamlValue(readFileSync(file, 'utf8'))).config);
+  const raw = rawConfig(new pulumi.Config('prox-ops'), inFile);
+  if (Object.keys(raw).length === 0)
+    throw new pulumi.RunError(
+      `${process.cwd()} has no Pulumi.${pulumi.getStack()}.yaml with a cluster. ` +
+        "Run the test in the project's folder, and give setMocks the name of the cluster's stack.",
+    );
+  const config = withRunError(() => inRun(validate(raw, '.', { decrypted: true, runsSops: false }), runContext()));
+  return { config, proxmoxToken: pulumi.secret('mock'), gitopsKey: pulumi.secret('mock') };
+}
+
 /** Turns a ConfigError into a RunError, which the engine prints without a stack trace. */
 export function withRunError<T>(read: () => T): T {
   try {
@@ -55,10 +75,10 @@ export function configSource(): string {
   return JSON.stringify([pulumi.runtime.allConfig(), runContext()]);
 }
 
-function rawConfig(source: pulumi.Config): Record<string, unknown> {
+function rawConfig(source: pulumi.Config, defaults: Record<string, unknown> = {}): Record<string, unknown> {
   const raw: Record<string, unknown> = {};
   for (const key of STACK_KEYS) {
-    const value = source.get(key);
+    const value = source.get(key) ?? defaults[`prox-ops:${key}`];
     if (value !== undefined) raw[key] = value;
   }
   return raw;

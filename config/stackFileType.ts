@@ -1,7 +1,9 @@
 import type { z } from 'zod';
 import type { stackShape } from './schema';
+import { plainType } from './values/plainType';
 
-type Sections = z.input<typeof stackShape>;
+export const sections = plainType<z.input<typeof stackShape>>();
+type Sections = typeof sections;
 
 /** In the file, a patch can also be YAML as text, or `@FILE`. */
 type Patches = (Record<string, unknown> | string)[];

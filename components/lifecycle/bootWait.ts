@@ -4,8 +4,9 @@ import { awaitBoot } from '@prox-ops/operations/node/awaitBoot';
 import { refuseUsedInstallDisk } from '@prox-ops/operations/node/installDisk';
 import { awaitConfiguredMachine, awaitNewMachine } from '@prox-ops/operations/node/ownMachine';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
-import * as pulumi from '@pulumi/pulumi';
+import type * as pulumi from '@pulumi/pulumi';
 import { awaitOutput } from './settingsGuards';
+import { resourceHook } from '../mocks';
 
 /** The part of `nodeReadyTimeout` in which only the port of a VM is tried, which is quicker than a start of talosctl. */
 const SHARE = 0.1;
@@ -21,7 +22,7 @@ export function ownMachineWait(
   nodeReadyTimeout: number,
   installDisk?: string,
 ): pulumi.ResourceHook {
-  return new pulumi.ResourceHook(`${node.name}-is-that-machine`, async () => {
+  return resourceHook(`${node.name}-is-that-machine`, async () => {
     if (!node.metal) await awaitBoot(node.address, nodeReadyTimeout * SHARE);
     const talos = new TalosCli(await awaitOutput(talosconfig));
     await awaitNewMachine(node, talos, nodeReadyTimeout);
@@ -31,7 +32,7 @@ export function ownMachineWait(
 
 /** The same before each later configuration, which any other node of the cluster would accept. */
 export function ownMachineGuard(node: NodeTarget, talosconfig: pulumi.Output<string>): pulumi.ResourceHook {
-  return new pulumi.ResourceHook(`${node.name}-is-still-that-machine`, async () => {
+  return resourceHook(`${node.name}-is-still-that-machine`, async () => {
     const talos = new TalosCli(await awaitOutput(talosconfig));
     // The provider may just have restarted its VM.
     forgetProof(talos, node);

@@ -6,6 +6,7 @@ import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import type { ClusterAccess, NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import * as pulumi from '@pulumi/pulumi';
 import { awaitOutput } from './settingsGuards';
+import { resourceHook } from '../mocks';
 
 /**
  * A hook that lets the provider bootstrap etcd only on the first control plane, and only if none has its data.
@@ -17,7 +18,7 @@ export function etcdGuard(
   timeout: number,
   refuseEmpty: () => void,
 ): pulumi.ResourceHook {
-  return new pulumi.ResourceHook('etcd-is-empty', async () => {
+  return resourceHook('etcd-is-empty', async () => {
     refuseEmpty();
     const { talosconfig, proxmoxEndpoint, proxmoxToken } = await awaitOutput(access);
     const talos = new TalosCli(talosconfig);

@@ -1,7 +1,8 @@
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import type { NewFirewall } from '@prox-ops/operations/vm/newFirewall';
-import * as pulumi from '@pulumi/pulumi';
+import type * as pulumi from '@pulumi/pulumi';
 import { awaitOutput } from './settingsGuards';
+import { resourceHook } from '../mocks';
 
 export type FirewallHooks = Record<'beforeVm' | 'beforeConfiguration', pulumi.ResourceHook[]>;
 
@@ -18,7 +19,7 @@ export function firewallHooks(
     return operations.NewFirewall.fromLease(node, await awaitOutput(access), leaseNamespace);
   };
   const hook = (name: string, act: 'begin' | 'finish'): pulumi.ResourceHook[] => [
-    new pulumi.ResourceHook(`${node.name}-${name}`, async () => (await (opened ??= open()))[act]()),
+    resourceHook(`${node.name}-${name}`, async () => (await (opened ??= open()))[act]()),
   ];
   return { beforeVm: hook('gets-firewall', 'begin'), beforeConfiguration: hook('has-firewall', 'finish') };
 }

@@ -2,6 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import * as pulumi from '@pulumi/pulumi';
 import { OwnResource } from './ownResource';
+import { resourceHook } from '../mocks';
 
 /** Milliseconds. The engine creates no mark while the hook has its only worker, or after another resource has failed. */
 const MARKS_WITHIN = 30_000;
@@ -33,7 +34,7 @@ export class FirstBuild {
       // If this update fails later, the next one must know what is left to do.
       await Promise.race([Promise.all(this.stored), setTimeout(MARKS_WITHIN, undefined, { ref: false })]);
     };
-    this.hooks = { beforeCreate: [new pulumi.ResourceHook('cluster-is-new', note, { onDryRun: true })] };
+    this.hooks = { beforeCreate: [resourceHook('cluster-is-new', note, { onDryRun: true })] };
   }
 
   /** @param bootstrap the resource that has the hooks. */

@@ -13,6 +13,7 @@ import { messageOf } from '@prox-ops/operations/runtime/errors';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import * as pulumi from '@pulumi/pulumi';
 import { awaitOutput } from './settingsGuards';
+import { resourceHook } from '../mocks';
 
 /** Hooks that run before the update uses the API of a new cluster. */
 export interface KubernetesGuards {
@@ -37,7 +38,7 @@ export function kubernetesGuards(kubeconfig: pulumi.Output<string>, timeout: num
   let isKnown = false;
   kubeconfig.apply(() => (isKnown = true));
   const report = (message: string): void => void pulumi.log.info(message);
-  const isReady = new pulumi.ResourceHook('kubernetes-api-is-ready', async () => {
+  const isReady = resourceHook('kubernetes-api-is-ready', async () => {
     await awaitApi(readinessOf(await awaitOutput(kubeconfig), realClock), { clock: realClock, timeout, report });
   });
   /** Hooks for a release that is installed once. @param id prefix of their names. @param first runs before these. */
@@ -46,14 +47,14 @@ export function kubernetesGuards(kubeconfig: pulumi.Output<string>, timeout: num
     release: FirstRelease,
     ...first: pulumi.ResourceHook[]
   ): pulumi.ResourceHookBinding => {
-    const isFree = new pulumi.ResourceHook(`${id}-is-not-installed`, async () => {
+    const isFree = resourceHook(`${id}-is-not-installed`, async () => {
       await prepareFirstRelease(release, helmRecords(release, await awaitOutput(kubeconfig)));
     });
     const refuse = (args: pulumi.ResourceHookArgs): void => {
       // The preview of a renewal does not know the kubeconfig, and shows an update of every object. None takes place.
       if (!pulumi.runtime.isDryRun() || isKnown) refuseUpdate(release, args);
     };
-    const isKept = new pulumi.ResourceHook(`${id}-is-kept`, refuse, { onDryRun: true });
+    const isKept = resourceHook(`${id}-is-kept`, refuse, { onDryRun: true });
     return { beforeCreate: [...first, isFree], beforeUpdate: [isKept] };
   };
   // The entry may be the CNI.
@@ -62,7 +63,7 @@ export function kubernetesGuards(kubeconfig: pulumi.Output<string>, timeout: num
     provider: { beforeCreate: [isReady] },
     cni: releaseGuards('cni', FIRST_CNI),
     gitops: (tool) => {
-      const isNew = new pulumi.ResourceHook('gitops-is-new', async () => {
+      const isNew = resourceHook('gitops-is-new', async () => {
         const contents = gitOps.clusterContents(await awaitOutput(kubeconfig));
         if (hasInstalledEntry) await gitOps.awaitReadyNode(contents, realClock, timeout);
         await gitOps.prepareFirstGitOps(tool, contents);
@@ -70,14 +71,14 @@ export function kubernetesGuards(kubeconfig: pulumi.Output<string>, timeout: num
       return releaseGuards('gitops', gitOps.FIRST_GITOPS[tool], isNew);
     },
     chart: (id, release) => {
-      const begins = new pulumi.ResourceHook(`${id}-begins`, () => {
+      const begins = resourceHook(`${id}-begins`, () => {
         hasInstalledEntry = true;
         report(`installing the chart ${release.name}`);
       });
       return releaseGuards(id, release, begins);
     },
     manifest: (id, objects, hide) => {
-      const apply = new pulumi.ResourceHook(`${id}-is-applied`, async () => {
+      const apply = resourceHook(`${id}-is-applied`, async () => {
         const [all, send] = [objects(), await adminRequests(await awaitOutput(kubeconfig))];
         await applyManifest(send, all, { clock: realClock, timeout }).catch((error: unknown) => {
           throw new Error(`${hide(messageOf(error))}. Correct the manifest, then run the same command again.`);

@@ -5,8 +5,9 @@ import type { DiskUser } from '@prox-ops/operations/dataDisk/holder';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
-import * as pulumi from '@pulumi/pulumi';
+import type * as pulumi from '@pulumi/pulumi';
 import { awaitOutput } from './settingsGuards';
+import { resourceHook } from '../mocks';
 
 /**
  * Hooks that keep a direct `pulumi up` from giving an existing data disk to a cluster without etcd. The commands check this
@@ -25,5 +26,5 @@ export function oldDiskGuards(disk: DiskUser, access: pulumi.Output<ClusterAcces
       );
     });
   };
-  return [new pulumi.ResourceHook(`${disk.node}-data-${disk.slot ?? 1}-has-its-etcd`, refuse)];
+  return [resourceHook(`${disk.node}-data-${disk.slot ?? 1}-has-its-etcd`, refuse)];
 }

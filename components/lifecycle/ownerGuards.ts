@@ -15,8 +15,9 @@ import type { DoomedVm } from '@prox-ops/operations/deletion/doomed';
 import { refuseForeignUpdate } from '@prox-ops/operations/deletion/proof';
 import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
-import * as pulumi from '@pulumi/pulumi';
+import type * as pulumi from '@pulumi/pulumi';
 import { textIn, awaitOutput } from './settingsGuards';
+import { resourceHook } from '../mocks';
 
 /** Hooks that keep an update from changing what belongs to another cluster, also in a direct `pulumi up`. */
 export interface OwnerGuards {
@@ -28,7 +29,7 @@ export interface OwnerGuards {
 
 /** @param nodes the VMs of the nodes, as the stack file describes them. */
 export function ownerGuards(access: pulumi.Output<ClusterAccess>, nodes: DoomedVm[]): OwnerGuards {
-  const beforeVm = new pulumi.ResourceHook('vm-is-ours', async ({ oldInputs = {}, newInputs = {} }) => {
+  const beforeVm = resourceHook('vm-is-ours', async ({ oldInputs = {}, newInputs = {} }) => {
     const { proxmoxEndpoint, proxmoxToken, talosconfig, owner } = await awaitOutput(access);
     const api = new ProxmoxWriter(proxmoxEndpoint, proxmoxToken, realClock);
     const [before = [], after = []] = [oldInputs, newInputs].map(({ tags }) => tags as string[] | undefined);
@@ -47,7 +48,7 @@ export function ownerGuards(access: pulumi.Output<ClusterAccess>, nodes: DoomedV
     if ((await asking).machine === 'silent') answers.delete(address);
     return asking;
   };
-  const beforeConfiguration = new pulumi.ResourceHook('authorities-are-ours', async ({ oldInputs, newInputs }) => {
+  const beforeConfiguration = resourceHook('authorities-are-ours', async ({ oldInputs, newInputs }) => {
     const [{ talosconfig, controlPlanes }, configuration] = await Promise.all([awaitOutput(access), textIn(newInputs)]);
     const talos = new TalosCli(talosconfig);
     // A new machine has no CAs yet, but the cluster that it would join.

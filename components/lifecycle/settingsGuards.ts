@@ -7,6 +7,7 @@ import * as pulumi from '@pulumi/pulumi';
 import { withRemedy } from '@prox-ops/operations/runtime/errors';
 import { type HarmfulStep, permissionIn, requirePermission } from '@prox-ops/operations/step/permitted';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { resourceHook } from '../mocks';
 
 /** Hooks that let the new settings of running nodes reach one node at a time, and only as a run has planned. */
 export type SettingsGuards = Record<'beforeConfiguration' | 'beforeVm' | 'afterVm', pulumi.ResourceHook>;
@@ -26,20 +27,20 @@ export function settingsGuards(
     inputs: { ...node.inputs, access: await awaitOutput(access) },
   });
   return {
-    beforeConfiguration: new pulumi.ResourceHook(`${name}-tries-configuration`, async ({ oldInputs, newInputs }) => {
+    beforeConfiguration: resourceHook(`${name}-tries-configuration`, async ({ oldInputs, newInputs }) => {
       const [previous, configuration] = await Promise.all([textIn(oldInputs), textIn(newInputs)]);
       if (previous !== configuration) refuseUnplanned(name, 'configure');
       if (riskyChanges(previous, configuration).length > 0)
         await queue().beforeConfiguration(await guarded(), configuration);
     }),
-    beforeVm: new pulumi.ResourceHook(`${name}-waits-with-nics`, async ({ oldInputs, newInputs }) => {
+    beforeVm: resourceHook(`${name}-waits-with-nics`, async ({ oldInputs, newInputs }) => {
       if (differsIn(whileOff, oldInputs, newInputs)) refuseUnplanned(name, 'stop');
       const [networkDevices, next] = [oldInputs, newInputs].map((inputs) =>
         withoutDefaults(inputs?.['networkDevices']),
       );
       if (!isDeepStrictEqual(networkDevices, next)) await queue().beforeVm(await guarded(), networkDevices, next);
     }),
-    afterVm: new pulumi.ResourceHook(`${name}-works-with-nics`, () => oneByOne?.afterVm(name)),
+    afterVm: resourceHook(`${name}-works-with-nics`, () => oneByOne?.afterVm(name)),
   };
 }
 

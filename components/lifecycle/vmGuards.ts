@@ -19,6 +19,7 @@ import * as pulumi from '@pulumi/pulumi';
 import { awaitOutput } from './settingsGuards';
 import { finishSystemDisk } from './systemDisk';
 import { CloneQueue } from '@prox-ops/operations/vm/cloneQueue';
+import { resourceHook } from '../mocks';
 
 /**
  * Checks that the engine runs right before it creates or changes a VM, with `prox-ops` and with plain `pulumi up`. They are
@@ -46,7 +47,7 @@ export function vmGuards(
 ): VmGuards {
   const access = async (): Promise<ProxmoxAccess> => ({ endpoint, token: await awaitOutput(token) });
   // The states of existing clusters have the names of the hooks.
-  const canBeCreated = new pulumi.ResourceHook(
+  const canBeCreated = resourceHook(
     'vm-id-is-free',
     async ({ name: resource, newInputs }: HookArgs) => {
       const { assertDisksAreFree, assertHostHasParts, assertIdIsFree, freeCloudInitDrive, previewIdIsOurs } =
@@ -71,7 +72,7 @@ export function vmGuards(
     },
     { onDryRun: true },
   );
-  const isComplete = new pulumi.ResourceHook('vm-is-whole', async ({ name, oldInputs, newInputs }: HookArgs) => {
+  const isComplete = resourceHook('vm-is-whole', async ({ name, oldInputs, newInputs }: HookArgs) => {
     const { assertComplete, assertNoOtherDisks, waitUntilChangeable } = operations();
     const [old, next] = [guardedVm(oldInputs, name), guardedVm(newInputs, name)];
     const proxmox = await access();
@@ -82,7 +83,7 @@ export function vmGuards(
     await assertNoOtherDisks(proxmox, next);
     await spellOutAio(new ProxmoxWriter(endpoint, proxmox.token, realClock), old, next);
   });
-  const growsOnly = new pulumi.ResourceHook(
+  const growsOnly = resourceHook(
     'disks-grow-only',
     ({ name, oldInputs, newInputs }: HookArgs) => {
       const old = guardedVm(oldInputs, name);
@@ -91,7 +92,7 @@ export function vmGuards(
     },
     { onDryRun: true },
   );
-  const isFresh = new pulumi.ResourceHook('image-is-fresh', async ({ newInputs }: HookArgs) => {
+  const isFresh = resourceHook('image-is-fresh', async ({ newInputs }: HookArgs) => {
     const url = String(field(newInputs, 'url'));
     const slot = (['a', 'b'] as const).find((one) => url.includes(`/${releases[one]?.talos}/`));
     await assertImageExists(url, slot, { report: (message) => void pulumi.log.info(HOOK_PROGRESS + message) });
@@ -102,7 +103,7 @@ export function vmGuards(
     });
   });
   let clones: CloneQueue | undefined;
-  const canClone = new pulumi.ResourceHook('template-can-be-cloned', async ({ name, newInputs }: HookArgs) => {
+  const canClone = resourceHook('template-can-be-cloned', async ({ name, newInputs }: HookArgs) => {
     const { vmId, node, host, disks } = guardedVm(newInputs, name);
     const { vmId: template, full } = field(newInputs, 'clone') as { vmId: number; full?: boolean };
     const { endpoint, token } = await access();
@@ -125,8 +126,7 @@ export function vmGuards(
     vm: { beforeCreate: [canBeCreated], beforeUpdate: [growsOnly, isComplete] },
     canClone,
     image: { beforeCreate: [isFresh] },
-    hasImage: (name, image) =>
-      new pulumi.ResourceHook(`${name}-has-image`, async () => restore(await awaitOutput(image))),
+    hasImage: (name, image) => resourceHook(`${name}-has-image`, async () => restore(await awaitOutput(image))),
   };
 }
 

@@ -78,7 +78,7 @@ function build(program: Command): void {
     .option('--image-factory <url>', 'image factory, if it is not the public one')
     .option('--use-login', 'keep the state on the backend of pulumi login (default: the private folder)')
     .option('--move-state', 'only move the state, credentials and snapshots from .prox-ops/ to the private folder')
-    .option('--project-only', 'write only Pulumi.yaml, index.ts and .gitignore, for a stack file that you have')
+    .option('--project-only', 'write only the program and its settings, for a stack file that you have')
     .option('-y, --yes', 'accept every proposal without asking')
     .action(lazyAction(async () => (await import('./commands/init.js')).initCommand));
   withConfirmOptions(withPolicies(withAuditOptions(program.command('up'))))

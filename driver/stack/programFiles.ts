@@ -26,6 +26,9 @@ export const SOURCE = /\.[cm]?[jt]sx?$/;
 const ENDINGS = ['.ts', '.tsx', '.js', '.jsx', '.mts', '.cts', '.mjs', '.cjs'];
 const RELATIVE = /^\.\.?(\/|$)/;
 const OF_TOOLS = /(^|\/)\.(git|prox-ops|pulumi)(\/|$)/;
+/** The files that make an empty folder a project. */
+export const PROJECT_FILES = ['.gitignore', 'package.json', 'index.ts', 'tsconfig.json', 'Pulumi.yaml'];
+
 const LOCK_FILES = ['package-lock.json', 'npm-shrinkwrap.json', 'pnpm-lock.yaml', 'yarn.lock', 'bun.lock'];
 
 /** A file that imports itself through a link would have endless paths. */

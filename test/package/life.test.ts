@@ -16,7 +16,7 @@ import { version } from '../../package.json';
 import { RELEASES } from '../compat/releases';
 import { generations } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
-import { addDataDisk, installPackage, PROXMOX, STATE, withNpm } from '../support/installedPackage';
+import { addDataDisk, installPackage, npmIn, PROXMOX, STATE, withNpm } from '../support/installedPackage';
 import { readPage } from '../support/manual';
 import { testNetwork } from '../support/network';
 import { NPM_12 } from '../support/nodePrograms';
@@ -25,7 +25,15 @@ import { GitSource } from './gitSource';
 
 const BASE = 191;
 const [OLD, NEW] = ['v1.13.8', 'v1.13.9'];
-const PROJECT = ['.gitignore', 'Pulumi.yaml', 'index.ts', 'package-lock.json', 'package.json', 'prox-ops-id.json'];
+const PROJECT = [
+  '.gitignore',
+  'Pulumi.yaml',
+  'index.ts',
+  'package-lock.json',
+  'package.json',
+  'prox-ops-id.json',
+  'tsconfig.json',
+];
 
 function updateCommands(): string[] {
   const blocks = readPage('updating.md').match(/(?<=```sh\n)[^`]+/g)!;
@@ -88,8 +96,10 @@ describe('the life of a cluster with the installed package', () => {
       ['node_modules/@pulumi/pulumi'],
     );
     assert.equal(await run('node', '-p', 'Object.keys(require("prox-ops")).join()'), 'Cluster');
-    // As the provider code in a state does, and a user's program may.
-    await run('node', '-e', 'require("@prox-ops/operations"), require("@pulumiverse/talos")');
+    // As the provider code in a state does.
+    await run('node', '-e', 'require("@prox-ops/operations")');
+    assert.equal(existsSync(join(folder, 'node_modules/@pulumiverse/talos')), false, 'the stand-in is private');
+    await run('npm', 'ls', '@prox-ops/operations', '@pulumiverse/talos');
     assert.equal((await proxOps('--version')).replace(/-dev\+[\da-f]{8}$/, '+'), version.replace(/-dev$/, '+'));
   }
 
@@ -121,7 +131,6 @@ describe('the life of a cluster with the installed package', () => {
   it("builds the cluster with that release, and with the user's own resource", async () => {
     await init();
     useExample('objects.ts');
-    appendFileSync(join(folder, 'index.ts'), "import '@prox-ops/operations';\nimport '@pulumiverse/talos';\n");
     addDataDisk(folder);
     await proxOps('up');
     await proxOps('kubeconfig', 'kubeconfig');
@@ -210,5 +219,12 @@ describe('the life of a cluster with the installed package', () => {
     unset = [...STATE, ...PROXMOX];
     await init('--stack', 'second');
     await assertProject('second');
+  });
+
+  it('checks the types of that project', async () => {
+    useExample('members.ts');
+    await npmIn(folder, 'run', 'typecheck');
+    appendFileSync(join(folder, 'index.ts'), 'export const typo = cluster.facts.nods;');
+    await assert.rejects(npmIn(folder, 'run', 'typecheck'), { stdout: /'nods' does not exist/ });
   });
 });

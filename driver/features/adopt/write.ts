@@ -17,6 +17,7 @@ import { savedAccess } from '../../engine/access/savedAccess';
 import { withSecretsProvider } from '../../engine/project/secretsProvider';
 import { exportState } from '../../engine/state/stateChange';
 import { CommandError } from '../../run/exit';
+import { PROJECT_FILES } from '../../stack/programFiles';
 import type { Adoption } from './adopt';
 import { encrypter } from './encrypt';
 import { withKeptSettings } from './keptSettings';
@@ -85,9 +86,7 @@ export async function writeAdoption(
   // An interrupted adoption has moved the earlier stack file to the last copy.
   const earlier = valuesIn(isUnfinished(stackFile) && copy.endsWith('~') ? copy.slice(0, -1) : stackFile);
   const ofPatches = [...patchFiles.keys()].flatMap((path) => [path, dirname(path)]);
-  const ofProject = [OWN_FOLDER, '.gitignore', 'package.json', 'index.ts', 'Pulumi.yaml', ...ofPatches].map((name) =>
-    join(directory, name),
-  );
+  const ofProject = [OWN_FOLDER, ...PROJECT_FILES, ...ofPatches].map((name) => join(directory, name));
   const paths = [stackFile, copy, token, passphrase, backend, dirname(token), ...ofProject];
   return orUndone(paths, undo, async () => {
     const written = [basename(stackFile), ...patchFiles.keys(), `the state of stack ${stackName}`, ...prepare()];

@@ -8,6 +8,7 @@ import type { Project } from '../../engine/project/project';
 import { backendText, savedAccess, useSavedAccess } from '../../engine/access/savedAccess';
 import { useOrganization } from '../../engine/project/stackName';
 import { hasKeysInProject, makePrivateFolder, privateFolderUndo } from '../init/privateFolder';
+import { PROJECT_FILES } from '../../stack/programFiles';
 import { scaffold } from '../init/scaffold';
 import { Blocked } from '../../run/exit';
 import { type Archive, entryName, isOutside, type ProjectFile } from './archive';
@@ -104,7 +105,7 @@ export function writeProject(
   write(join(directory, OWN_FOLDER, '.gitignore'), '*\n');
   const notes = files.flatMap(restore);
   notes.push(...outsideNotes(directory, outside), ...installNotes(directory, files));
-  const scaffolded = ['.gitignore', 'package.json', 'index.ts', 'Pulumi.yaml'].map((name) => join(directory, name));
+  const scaffolded = PROJECT_FILES.map((name) => join(directory, name));
   created.push(...scaffolded.filter((path) => !existsSync(path)));
   scaffold(directory);
   const isChosen = projectBackend(directory) !== undefined || Boolean(process.env.PULUMI_BACKEND_URL);

@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import { appendLines, replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
 import { modulesWith, root } from '../../../tools/locations';
+import { refuseOutdatedSdk } from '../../engine/project/packages';
 import { enclosingProject } from '../../engine/project/project';
 import { Blocked, messageOf } from '../../run/exit';
 
@@ -26,6 +27,23 @@ const cluster = new Cluster();
 export const { kubeconfig, talosconfig, facts: clusterFacts } = cluster;
 `;
 
+/** Pulumi reads it, too. Without TypeScript in the project it uses its own 3.8, which must know each value. */
+const TSCONFIG = `{
+  "compilerOptions": {
+    "strict": true,
+    "noEmit": true,
+    "target": "es2020",
+    "module": "commonjs",
+    "moduleResolution": "node",
+    "esModuleInterop": true,
+    "skipLibCheck": true
+  }
+}
+`;
+
+/** A dependency would need another `npm install`, and `npm ci` would fail until then. */
+const SCRIPTS = { typecheck: 'npm exec --yes --package=typescript@5.9.3 -- tsc' };
+
 /** After the two folders come the manual's names for credentials. */
 const IGNORED = ['node_modules/', '.prox-ops/', '/*token', '/*secrets.yaml', '/kubeconfig*', '/talosconfig*'];
 
@@ -36,6 +54,7 @@ const IGNORED = ['node_modules/', '.prox-ops/', '/*token', '/*secrets.yaml', '/k
 export function projectDirectory(start: string): string {
   const directory = resolve(start);
   const existing = enclosingProject(directory);
+  refuseOutdatedSdk(existing ?? directory);
   if (existing !== undefined) return existing;
   if (!existsSync(directory) || modulesWith('prox-ops', directory) === undefined)
     throw refused(
@@ -57,9 +76,11 @@ export function projectDirectory(start: string): string {
 export function scaffold(directory: string): string[] {
   if (existsSync(join(directory, 'Pulumi.yaml'))) return [];
   ignoreCredentials(join(directory, '.gitignore'));
+  const manifest = manifestIn(directory);
   const files = {
-    'package.json': `${JSON.stringify({ private: true, ...manifestIn(directory) }, null, 2)}\n`,
+    'package.json': `${JSON.stringify({ private: true, ...manifest, scripts: { ...SCRIPTS, ...manifest.scripts } }, null, 2)}\n`,
     ...(!existsSync(join(directory, 'index.ts')) && { 'index.ts': PROGRAM }),
+    ...(!existsSync(join(directory, 'tsconfig.json')) && { 'tsconfig.json': TSCONFIG }),
     // Last, because its existence means that the project is complete.
     'Pulumi.yaml': PULUMI_YAML,
   };
@@ -88,7 +109,7 @@ function ignoreCredentials(file: string): void {
   if (missing.length > 0) appendLines(file, missing);
 }
 
-function manifestIn(directory: string): { type?: unknown } {
+function manifestIn(directory: string): { type?: unknown; scripts?: object } {
   const file = join(directory, 'package.json');
   try {
     return existsSync(file) ? { ...(JSON.parse(readFileSync(file, 'utf8').trim()) as object) } : {};

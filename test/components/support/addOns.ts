@@ -4,7 +4,7 @@ import { FirstBuild } from '../../../components/lifecycle/firstBuild';
 import { type AddonsPlan, planCluster, wantsAddOns } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { production } from '../../support/stack-files';
-import './mockedSdk';
+import { allRegistered } from './allRegistered';
 
 export interface Registration {
   type: string;
@@ -74,8 +74,9 @@ export async function buildAddOns(
     cilium: { chart: 'cilium', values: {} },
     gitopsKey: pulumi.secret(KEY),
   };
-  if (wantsAddOns(plan)) new AddOns('prod', args, { transformations: [record] }).installGitOps([]);
-  await pulumi.runtime.disconnect();
+  await allRegistered(
+    () => wantsAddOns(plan) && new AddOns('prod', args, { transformations: [record] }).installGitOps([]),
+  );
   const isObject = ({ type }: Registration) => type.startsWith('kubernetes:') || type.startsWith('pulumi:providers');
   return { found: found.filter(isObject), cluster };
 }

@@ -8,7 +8,7 @@ import { validate } from '../../../config/validate';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { rawStack, REPOSITORY } from '../../support/stack-files';
-import './mockedSdk';
+import { allRegistered } from './allRegistered';
 
 export interface Registration {
   type: string;
@@ -93,8 +93,9 @@ export class Recording {
     };
     const cilium = ciliumRelease(config, REPOSITORY);
     const args = { config, plan, proxmoxToken: pulumi.secret(TOKEN), cilium, beforeKubernetes };
-    new PlannedCluster(config.cluster.name, args, { transformations: [record] });
-    await pulumi.runtime.disconnect();
+    const options = { transformations: [record] };
+    const parent = new pulumi.ComponentResource('prox-ops:cluster:Cluster', config.cluster.name, {}, options);
+    await allRegistered(() => new PlannedCluster(args, { parent }));
     const all = await Promise.all(
       seen.map(async ({ type, name, props, opts }) => ({
         type,

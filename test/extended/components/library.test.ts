@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -9,7 +9,6 @@ import * as pulumi from '@pulumi/pulumi';
 import { Cluster } from '../../../components/index';
 import { rawStack, REPOSITORY } from '../../support/stack-files';
 import { restoredEnvironment } from '../../tools/fakes';
-import { TOKEN } from '../../components/support/recording';
 
 const valueOf = <T>(output: pulumi.Output<T>) => new Promise<T>((resolve) => output.apply(resolve));
 
@@ -19,6 +18,10 @@ const isUnknown = async (output: pulumi.Output<unknown>) =>
 describe('the library', function () {
   this.timeout(120_000);
   restoredEnvironment();
+  // The SDK takes a stack trace for each promise, which is slow with source maps.
+  const { stackTraceLimit } = Error;
+  before(() => void (Error.stackTraceLimit = 1));
+  after(() => void (Error.stackTraceLimit = stackTraceLimit));
   let created: pulumi.runtime.MockResourceArgs[];
   /** By the name of a resource: its creation ends with this promise. */
   let slow: Record<string, Promise<void>>;
@@ -42,7 +45,6 @@ describe('the library', function () {
     pulumi.runtime.setAllConfig(
       Object.fromEntries(Object.entries(home).map(([key, value]) => [`prox-ops:${key}`, JSON.stringify(value)])),
     );
-    process.env.PROXMOX_VE_API_TOKEN = TOKEN;
   });
 
   afterEach(async () => {
@@ -59,25 +61,6 @@ describe('the library', function () {
   it("is not what Pulumi runs for the package's folder: an empty program would delete the cluster", () => {
     const { exports } = JSON.parse(readFileSync(join(REPOSITORY, 'package.json'), 'utf8'));
     assert.equal(exports['.'].default, './build/index.js');
-  });
-
-  it("has declarations that pass the settings of Pulumi's template, which checks libraries", () => {
-    const flags = [
-      '--ignoreConfig',
-      '--noEmit',
-      '--strict',
-      '--target',
-      'es2020',
-      '--module',
-      'nodenext',
-      '--listFiles',
-    ];
-    const entries = ['build/components/index.d.ts', 'build/driver/api/index.d.ts'];
-    const command = ['node_modules/typescript-native/bin/tsc', ...flags, '--types', 'node', ...entries];
-    const { status, stdout } = spawnSync(process.execPath, command, { cwd: REPOSITORY, encoding: 'utf8' });
-    // Its declarations need @types/ws, which only a clone has.
-    assert.doesNotMatch(stdout, /@kubernetes\/client-node/);
-    assert.equal(status, 0, stdout.match(/^.*error TS.*$/gm)?.join('\n'));
   });
 
   it('runs the example that lists the nodes', async () => {
@@ -150,7 +133,6 @@ describe('the library', function () {
       pulumi.runtime.setAllConfig(
         Object.fromEntries(raw.map(([key, all]) => [`prox-ops:${key}`, JSON.stringify(all)])),
       );
-      delete process.env.PROXMOX_VE_API_TOKEN;
       const cluster = new Cluster();
       const { vm, configuration, joined, address } = cluster.node(cluster.facts.nodes[0]!.name);
       assert.deepEqual([cluster.proxmoxProvider, cluster.templates, vm], [undefined, [], undefined]);

@@ -33,12 +33,20 @@ describe('a new project', () => {
 
   it("keeps what the user's files contain", () => {
     write('.gitignore', 'node_modules/\r\nmine');
-    write('package.json', '\ufeff{"name":"mine"}');
+    write('package.json', '\ufeff{"name":"mine","scripts":{"typecheck":"mine"}}');
+    write('tsconfig.json', '{}');
     write('index.ts', `import 'prox-ops';`);
     scaffold(folder.path);
     assert.match(read('.gitignore'), /^node_modules\/\r\nmine\n\.prox-ops\/\n/);
-    assert.deepEqual(JSON.parse(read('package.json')), { name: 'mine', private: true });
+    assert.deepEqual(JSON.parse(read('package.json')), { name: 'mine', private: true, scripts: { typecheck: 'mine' } });
+    assert.equal(read('tsconfig.json'), '{}');
     assert.equal(read('index.ts'), `import 'prox-ops';`);
+  });
+
+  it('is refused with a Pulumi SDK that has no hooks, also if it exists already', () => {
+    write('Pulumi.yaml', 'name: mine');
+    write('node_modules/@pulumi/pulumi/package.json', '{"version":"3.177.0"}');
+    assert.throws(() => projectDirectory(join(folder.path, 'below')), /3\.177\.0.*: npm install @pulumi\/pulumi@3/);
   });
 
   it('is not made inside of a project', () => {

@@ -1,10 +1,9 @@
 import type { CheckReport, HealthReport } from '@prox-ops/operations/checks/runner';
-import { sentencesOf } from '@prox-ops/operations/cluster/check';
 import { mismatchText } from '@prox-ops/operations/runtime/errors';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { printable } from '../run/format';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
-import { causeLines, warningLines } from './findings';
+import { causeLines, problemLines, warningLines } from './findings';
 
 const MARKS = { pass: '✓', fail: '✗', skipped: '-' } as const;
 
@@ -30,6 +29,5 @@ function resultLines(result: CheckReport['result']): string[] {
   if (result.outcome === 'skipped') return [`skipped: ${result.why}`];
   const { problems = [] } = result;
   if (problems.length === 0) return [mismatchText(result, 'check')];
-  const remedies = new Set(problems.flatMap(({ remedy }) => remedy ?? []));
-  return [...sentencesOf(problems), ...[...remedies].flatMap((remedy) => remedy.split('\n'))];
+  return problemLines(problems);
 }

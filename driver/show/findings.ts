@@ -1,4 +1,6 @@
+import { partition } from 'es-toolkit/array/partition';
 import { uniqBy } from 'es-toolkit/array/uniqBy';
+import { sentencesOf } from '@prox-ops/operations/cluster/check';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
@@ -113,6 +115,15 @@ export function preflightLine(found: Record<'blockers' | 'warnings', readonly Sh
 export function onlyOnce(): (finding: ShownFinding) => boolean {
   const shown = new Set<string>();
   return (finding) => !shown.has(problemText(finding)) && Boolean(shown.add(problemText(finding)));
+}
+
+/** The problems of a health check, each group with its way out below it. Long lists are cut. */
+export function problemLines(problems: readonly Finding[]): string[] {
+  const [withWay, others] = partition(problems, ({ next }) => next !== undefined);
+  return [
+    ...sentencesOf(others),
+    ...grouped(withWay).flatMap((group) => [...sentencesOf(group), ...sharedWayLines(group)]),
+  ];
 }
 
 /** What is wrong, in the order in which it is put right. Several nodes on one host may have the same cause. */

@@ -1,26 +1,22 @@
 import { pick } from 'es-toolkit/object/pick';
 import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
+import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import type { CheckReport, HealthReport } from '@prox-ops/operations/checks/runner';
-import type { Symptom } from '@prox-ops/operations/cluster/check';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import type { NodeInProgress, RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import type { Comparison } from '../plan/drift/compare';
 import { differenceText } from '../plan/drift/differenceText';
-import type { OutageCause, Status } from '../run/results';
+import type { HealthCheck, OutageCause, Status } from '../run/results';
 
 /* What --json prints of internal objects. A field that is named here is a promise to scripts; any other field stays private. */
 
-const OF_PROBLEM = [
-  ...(['key', 'node', 'subject', 'text', 'message', 'remedy'] as const),
-  ...(['curedBy', 'left', 'occasional', 'recovering', 'retry'] as const),
-];
 const OF_NODE_IN_PROGRESS = [
   ...(['node', 'step', 'vm', 'wantsNewVm', 'fault', 'undo', 'before', 'served', 'namePaths', 'memberships'] as const),
   ...(['savedBoot', 'installBoot', 'dataDisk', 'keeps', 'held', 'evacuated'] as const),
   ...(['pools', 'places', 'longhornDisks'] as const),
 ];
 
-type ProblemJson = Pick<Symptom, (typeof OF_PROBLEM)[number]>;
+type ProblemJson = NonNullable<Extract<HealthCheck['result'], { outcome: 'fail' }>['problems']>[number];
 type NodeInProgressJson = Pick<NodeInProgress, (typeof OF_NODE_IN_PROGRESS)[number]>;
 
 type CheckOutcome = CheckReport['result'];
@@ -71,8 +67,15 @@ export function checksJson<T extends HealthReport & { causes?: Diagnosed[] }>({
 }
 
 function checkJson({ id, describe, how, result }: CheckReport): CheckJson {
-  if (result.outcome !== 'fail' || !result.problems) return { id, describe, how, result };
-  return { id, describe, how, result: { ...result, problems: result.problems.map((one) => pick(one, OF_PROBLEM)) } };
+  if (result.outcome !== 'fail') return { id, describe, how, result };
+  const { problems, ...failure } = result;
+  return { id, describe, how, result: { ...failure, ...(problems && { problems: problems.map(problemJson) }) } };
+}
+
+function problemJson(finding: Finding): ProblemJson {
+  const { object: key, message, found: text = message, acceptedAs: subject, brokenNode: curedBy, next } = finding;
+  const more = { subject, curedBy, ...pick(finding, ['node', 'left', 'occasional', 'recovering', 'retry']) };
+  return { key, text, message, ...(next && { remedy: next.text }), ...more };
 }
 
 export function leaseJson(lease: RolloutLease): LeaseJson {

@@ -39,7 +39,7 @@ const EXCERPTS: Record<string, Excerpt> = {
     /rolled back in[^]*--clear/,
   ],
   unfinished: ['failed-rollout', 'status', /┌[^]*prox-ops roll/],
-  'no room': ['runbook-troubleshooting', 'replicas must move, and the pools are full: plan', BLOCKER],
+  'no room': ['runbook-troubleshooting', 'replicas must move, and the pools are full: plan', /✗.*\n {4}Free space/],
   'no Talos': ['runbook-troubleshooting', 'talos-unreachable: verify', /✗ links/],
   'no API': ['runbook-break-glass', 'kubernetes-api-down: plan', SITUATION],
   'no quorum': ['runbook-break-glass', 'two control planes are off: plan', SITUATION],

@@ -158,9 +158,7 @@ async function destroyCluster(run: Run): Promise<{ done: string }> {
   if (deletesSecrets) await deleteSecrets(run.view, log.reconciled);
   else if (held) await checkSecretsKept(stack, held);
   if (deletesSecrets) record.remove();
-  const again = etcd.snapshot
-    ? `To build it again from its snapshot: ${proxOps('rebuild')}`
-    : wayAfterDestroy().text;
+  const again = etcd.snapshot ? `To build it again from its snapshot: ${proxOps('rebuild')}` : wayAfterDestroy().text;
   const next = held && !deletesSecrets ? again : `To build a new one: ${proxOps('up')}`;
   return { done: [`The cluster ${name} is destroyed. ${next}`, ...dataVmLines(dataVms)].join('\n') };
 }

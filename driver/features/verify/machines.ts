@@ -1,5 +1,6 @@
 import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
-import { type Check, type Symptom, symptom, verdict } from '@prox-ops/operations/cluster/check';
+import { type Check, symptom, verdict } from '@prox-ops/operations/cluster/check';
+import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import type { ComparedChecks } from '@prox-ops/operations/verify/verify';
@@ -44,16 +45,20 @@ export function comparedChecks(
   };
 }
 
-function problemsOf({ edits, manualChanges }: Comparison, has: Part['has']): Symptom[] {
+function problemsOf({ edits, manualChanges }: Comparison, has: Part['has']): Finding[] {
   return [
     ...editLines(edits.filter(has)).map((line) => symptom(line, `${line}. To apply that: ${proxOps('roll')}`)),
     ...manualChanges
       .filter(({ difference }) => has(difference))
-      .map(({ node, object, message, next }) => symptom(`${node}: ${object}`, `${message}\n${next.text}`)),
+      .map((change) => ({
+        ...change,
+        object: `${change.node}: ${change.object}`,
+        found: `${change.node}: ${change.object}`,
+      })),
   ];
 }
 
-function notCompared(nodes: string[], { unread }: Comparison): Symptom[] {
+function notCompared(nodes: string[], { unread }: Comparison): Finding[] {
   if (nodes.length === 0) return [];
   const message = nodes.every((name) => unread.includes(name))
     ? unreadText(nodes)

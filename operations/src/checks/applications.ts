@@ -1,7 +1,8 @@
 import type { Kubernetes } from '../clients/kubernetes.js';
 import { namespacedName, type KubeObject } from '../clients/kubernetesObjects.js';
 import { listIfAllowed } from '../clients/listIfAllowed.js';
-import { skipped, symptom, verdict, type Check, type Symptom } from '../cluster/check.js';
+import { skipped, symptom, verdict, type Check } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import { fluxObjects } from './flux.js';
 
 type Application = KubeObject<
@@ -42,7 +43,7 @@ export async function installedByArgo(kubernetes: Kubernetes): Promise<number> {
   return (await applicationsIn(kubernetes)).filter(isInstalled).length;
 }
 
-async function argoProblems(kubernetes: Kubernetes): Promise<(string | Symptom)[]> {
+async function argoProblems(kubernetes: Kubernetes): Promise<(string | Finding)[]> {
   const all = await applicationsIn(kubernetes);
   if (all.length === 0) return ['Argo CD has no Application yet'];
   return all

@@ -14,8 +14,10 @@ import {
   unexplainedHealth,
   withMessage,
 } from '../storage/rookCeph/health.js';
-import { skipped, verdict, type Check, type CheckRound, type Symptom } from '../cluster/check.js';
+import { skipped, verdict, type Check, type CheckRound, symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import { proxOps } from '../runtime/findings/remedy.js';
+import { person } from '../runtime/findings/ways.js';
 import { ended, sentence } from '../runtime/words.js';
 
 export const cephCheck: Check = {
@@ -29,47 +31,47 @@ export const cephCheck: Check = {
 };
 
 /** @returns undefined without Ceph. */
-export async function cephProblems({ session, settings, view }: CheckRound): Promise<Symptom[] | undefined> {
+export async function cephProblems({ session, settings, view }: CheckRound): Promise<Finding[] | undefined> {
   const clusters = await session.kubernetes.list<ObjectWithConditions>('/apis/ceph.rook.io/v1/cephclusters');
   if (!clusters || clusters.length === 0) return undefined;
   const [pods, nodes] = await Promise.all([view.pods(), view.nodes()]);
-  return clusters.flatMap((ceph) => {
-    const found = problemOf(ceph, { pods, nodes }, settings.acceptedCephWarnings ?? []);
-    if (!found) return [];
-    const text = `Ceph ${namespacedName(ceph)}: ${found.text}`;
-    const message = `The Ceph cluster ${namespacedName(ceph)} reports ${ended(found.text)}`;
-    return [{ ...found, key: text, text, message, left: leftToRecover(ceph) }];
-  });
+  return clusters.flatMap((ceph) => problemOf(ceph, { pods, nodes }, settings.acceptedCephWarnings ?? []) ?? []);
 }
 
 function problemOf(
   ceph: ObjectWithConditions,
   cluster: NodesAndPods,
   accepted: readonly string[],
-): Omit<Symptom, 'key'> | undefined {
+): Finding | undefined {
+  const reporting = (text: string, advice: string, more?: Partial<Finding>): Finding =>
+    symptom(`Ceph ${namespacedName(ceph)}: ${text}`, {
+      message: `The Ceph cluster ${namespacedName(ceph)} reports ${ended(text)}`,
+      next: person(advice),
+      left: leftToRecover(ceph),
+      ...more,
+    });
   const health = cephHealth(ceph);
   const old = whyStatusIsOutdated(ceph, cluster.pods);
   if (old !== undefined)
-    return { text: old, recovering: true, remedy: "Wait a minute for the next status; Rook's operator must run." };
+    return reporting(old, "Wait a minute for the next status; Rook's operator must run.", { recovering: true });
   if (health === 'HEALTH_OK') return undefined;
   const unexplained = unexplainedHealth(ceph);
   if (unexplained !== undefined && (!isExternal(ceph) || health === 'HEALTH_ERR'))
-    return { text: unexplained, remedy: sentence(FIND_OUT_WHY) };
+    return reporting(unexplained, sentence(FIND_OUT_WHY));
   const codes = blockingCodes(ceph, accepted);
   if (codes.length === 0) return undefined;
   const crashed = lostDisks(ceph, cluster.pods);
   const curedBy = nodeExplainingCodes(ceph, codes, cluster);
   const advice = crashed ? 'Repair the OSD that crashes (ceph health detail).' : cephAdvice(codes);
-  return {
-    text: [health, ...codes.map(withMessage)].join(', ') + crashed,
-    remedy:
-      curedBy === undefined
-        ? [advice, ...waysAround(ceph, codes)].join(' ')
-        : `Repair ${curedBy}, or replace it first: ${proxOps(`roll --replace ${curedBy}`)}`,
+  const remedy =
+    curedBy === undefined
+      ? [advice, ...waysAround(ceph, codes)].join(' ')
+      : `Repair ${curedBy}, or replace it first: ${proxOps(`roll --replace ${curedBy}`)}`;
+  return reporting([health, ...codes.map(withMessage)].join(', ') + crashed, remedy, {
     // A lasting warning among them may be muted in Ceph, and then no longer counts when Ceph has recovered.
     ...(codes.some(endsByItself) && codes.every((one) => endsByItself(one) || !one.isError) && { recovering: true }),
-    ...(curedBy !== undefined && { curedBy }),
-  };
+    ...(curedBy !== undefined && { brokenNode: curedBy }),
+  });
 }
 
 /** How to continue without a repair. A code that only comes with missing copies is not proposed. */

@@ -22,7 +22,7 @@ export async function confirmedChecks(ctx: CheckContext, checks: readonly Check[
 function inBoth(first: CheckResult, second: CheckResult): CheckResult {
   if (first.outcome !== 'fail' || second.outcome !== 'fail') return second;
   if (!first.problems || !second.problems) return first.problems ? first : second;
-  const keys = first.problems.map(({ key }) => key);
-  const lasting = second.problems.filter(({ key }) => keys.includes(key));
+  const before = first.problems.map(({ object }) => object);
+  const lasting = second.problems.filter(({ object }) => before.includes(object));
   return verdict(lasting, second.expected, 'no lasting problem');
 }

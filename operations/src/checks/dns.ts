@@ -1,5 +1,5 @@
 import type { ObjectWithConditions, EndpointSlice } from '../clients/kubernetesObjects.js';
-import { skipped, verdict, type Check } from '../cluster/check.js';
+import { skipped, verdict, type Check, symptom } from '../cluster/check.js';
 import { counted } from '../runtime/words.js';
 
 const NAMESPACE = 'kube-system';
@@ -25,17 +25,18 @@ export const dnsCheck: Check = {
       const wanted = spec?.replicas ?? 1;
       const text = `${metadata.name}: ${available} of ${wanted} replicas available`;
       const message = `The DNS server ${metadata.name} has only ${available} of ${counted(wanted, 'replica')} available.`;
-      return available < wanted ? [{ key: metadata.name, text, message }] : [];
+      return available < wanted ? [symptom(text, { message, object: metadata.name })] : [];
     });
     const endpoints = (slices ?? [])
       .flatMap((slice) => slice.endpoints ?? [])
       .filter(({ conditions }) => conditions?.ready !== false);
     if (endpoints.length === 0)
-      problems.push({
-        key: 'endpoints',
-        text: 'the service kube-dns has no endpoint',
-        message: 'Pods cannot resolve names, because the Service kube-dns has no endpoint.',
-      });
+      problems.push(
+        symptom('the service kube-dns has no endpoint', {
+          message: 'Pods cannot resolve names, because the Service kube-dns has no endpoint.',
+          object: 'endpoints',
+        }),
+      );
     return verdict(problems, 'CoreDNS available', counted(endpoints.length, 'endpoint'));
   },
 };

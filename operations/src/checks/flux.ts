@@ -2,7 +2,8 @@ import { namespacedName, holds, type ObjectWithConditions } from '../clients/kub
 import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../clients/kubernetes.js';
 import type { Clock } from '../runtime/contract/contract.js';
 import { until, type PollResult, type Watcher } from '../runtime/time/waiting.js';
-import { skipped, verdict, type Check, type Symptom } from '../cluster/check.js';
+import { skipped, verdict, type Check, symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import { readRolloutStatus } from '../lease/rolloutStatus.js';
 import { checksOurNamespace, fluxCondition, fluxStateOf, nextTryOf, type ReconciledObject } from './fluxState.js';
 import { onError } from '../runtime/errors.js';
@@ -101,19 +102,19 @@ export async function followFlux(
   });
 }
 
-export type FluxSymptom = Symptom & { subject: string; atWork: boolean };
+export type FluxFinding = Finding & { acceptedAs: string; atWork: boolean };
 
 /** The Kustomizations and HelmReleases that have failed or are at work, and the number of all. */
 export async function fluxProblems(
   kubernetes: Kubernetes,
   now: number,
-): Promise<{ problems: FluxSymptom[]; count: number }> {
+): Promise<{ problems: FluxFinding[]; count: number }> {
   const lists = WORKLOADS.map(async ({ kind, path }) =>
     ((await kubernetes.list<ReconciledObject>(path)) ?? []).map((object) => ({ ...object, kind })),
   );
   const all = (await Promise.all(lists)).flat();
   const rollout = all.some(checksOurNamespace) ? await readRolloutStatus(kubernetes) : undefined;
-  const problems = all.flatMap((object): FluxSymptom[] => {
+  const problems = all.flatMap((object): FluxFinding[] => {
     const state = fluxStateOf(object, { all, now, rollout });
     if (state !== 'failed' && state !== 'at work') return [];
     const subject = namespacedName(object);
@@ -121,7 +122,13 @@ export async function fluxProblems(
     const message = `The ${key} ${state === 'failed' ? 'has failed' : 'is not Ready yet'}: ${ended(reason(object))}`;
     const at = state === 'failed' && object.kind === 'Kustomization' ? nextTryOf(object) : undefined;
     const retry = at === undefined ? {} : { retry: { at, ask: () => askToRetry(kubernetes, object, now) } };
-    return [{ key, subject, message, text: `${key}: ${reason(object)}`, atWork: state === 'at work', ...retry }];
+    return [
+      {
+        ...symptom(`${key}: ${reason(object)}`, { object: key, message, ...retry }),
+        acceptedAs: subject,
+        atWork: state === 'at work',
+      },
+    ];
   });
   return { problems, count: all.length };
 }
@@ -138,10 +145,10 @@ export const fluxCheck = fluxCheckOf(() => true);
 
 /** An object that is at work is no old failure. @param failed the keys of those that had failed before this attempt. */
 export function fluxBeforeCheck(failed: ReadonlySet<string> = new Set()): Check {
-  return fluxCheckOf(({ key, atWork }) => !atWork || failed.has(key));
+  return fluxCheckOf(({ object, atWork }) => !atWork || failed.has(object));
 }
 
-function fluxCheckOf(counts: (problem: FluxSymptom) => boolean): Check {
+function fluxCheckOf(counts: (problem: FluxFinding) => boolean): Check {
   return {
     id: 'flux',
     describe: 'every Flux Kustomization and HelmRelease is Ready',

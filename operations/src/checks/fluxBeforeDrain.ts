@@ -5,7 +5,7 @@ import { readNode } from '../node/cordon.js';
 import { onError, PreconditionFailed } from '../runtime/errors.js';
 import { isAcceptedMissing } from '../workloads/accepted.js';
 import { symptomsText, sentencesOf } from '../cluster/check.js';
-import { fluxProblems, type FluxSymptom } from './flux.js';
+import { fluxProblems, type FluxFinding } from './flux.js';
 import { isBroken } from '../cluster/nodes.js';
 
 /** Milliseconds. */
@@ -20,7 +20,7 @@ const LOOK_EVERY = 5_000;
 export async function waitForFlux(step: Step, { wasInService, record }: HeldLease): Promise<ReadonlySet<string>> {
   const { session, settings, ctx } = step;
   let failed = new Set<string>();
-  let working: FluxSymptom[] = [];
+  let working: FluxFinding[] = [];
   // Flux may wait for pods of a node that is out of service or broken.
   if (!wasInService || record.inProgress.length > 1) return failed;
   const leaveToHealthCheck = onError([KubernetesError], () => ({ problems: [] }));
@@ -29,13 +29,17 @@ export async function waitForFlux(step: Step, { wasInService, record }: HeldLeas
     every: LOOK_EVERY,
     look: async () => {
       const { problems } = await fluxProblems(session.kubernetes, ctx.clock.now()).catch(leaveToHealthCheck);
-      failed = new Set(problems.filter(({ key, atWork }) => !atWork || failed.has(key)).map(({ key }) => key));
-      working = problems.filter(({ key, subject }) => !failed.has(key) && !isAcceptedMissing(subject, settings));
+      failed = new Set(
+        problems.filter(({ object, atWork }) => !atWork || failed.has(object)).map(({ object }) => object),
+      );
+      working = problems.filter(
+        ({ object, acceptedAs }) => !failed.has(object) && !isAcceptedMissing(acceptedAs, settings),
+      );
       if (working.length === 0 || isBroken(await readNode(step))) return { done: undefined };
       return { waiting: `Flux to finish its work: ${symptomsText(working)}`, left: { objects: working.length } };
     },
     onTimeout: () => {
-      const subjects = working.map(({ subject }) => subject);
+      const subjects = working.map(({ acceptedAs }) => acceptedAs);
       throw new PreconditionFailed({
         message: `Flux has not finished its work within ${settings.healthTimeout} s (rollout.healthTimeout), and a drain could interrupt it. ${sentencesOf(working).join(' ')}`,
         expected: `Flux to finish its work within ${settings.healthTimeout} s (rollout.healthTimeout), because a drain could interrupt it`,

@@ -1,7 +1,7 @@
 import type { Node } from '../clients/kubernetesObjects.js';
 import { subjectOn } from '../workloads/accepted.js';
 import { claimableOn, readSlices } from '../workloads/resourceSlices.js';
-import { isChecked, skipped, verdict, type Check } from '../cluster/check.js';
+import { isChecked, skipped, verdict, type Check, symptom } from '../cluster/check.js';
 import { counted } from '../runtime/words.js';
 
 const RESOURCE = 'nvidia.com/gpu';
@@ -27,7 +27,14 @@ export const gpuCheck: Check = {
       const text = `${metadata.name}: ${offered} of ${built} GPUs allocatable`;
       const message = `Pods can use only ${offered} of ${counted(built, 'GPU')} on ${metadata.name}.`;
       return offered < built
-        ? [{ key: metadata.name, text, message, node: metadata.name, subject: subjectOn(metadata.name, RESOURCE) }]
+        ? [
+            symptom(text, {
+              message,
+              object: metadata.name,
+              node: metadata.name,
+              acceptedAs: subjectOn(metadata.name, RESOURCE),
+            }),
+          ]
         : [];
     });
     return verdict(problems, 'all GPUs allocatable', `${counted(nodes.length, 'node')} with GPUs`);

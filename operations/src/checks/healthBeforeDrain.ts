@@ -10,7 +10,12 @@ import { runChecks, type CheckReport, type HealthReport } from './runner.js';
 import { storageBeforeCheck } from './storage.js';
 import type { Step } from '../step/step.js';
 import { recordProgress, type HeldLease } from '../lease/rolloutLease.js';
-import { type Mismatch, mismatchText } from '../runtime/errors.js';
+import { mismatchText } from '../runtime/errors.js';
+import { type Finding, findingsAbout } from '../runtime/findings/finding.js';
+import { proxOps } from '../runtime/findings/remedy.js';
+import { person } from '../runtime/findings/ways.js';
+
+const { blocker, warning } = findingsAbout('health');
 import type { ClusterView } from '../cluster/view.js';
 
 /**
@@ -27,28 +32,23 @@ const BEFORE_CHECKS: readonly Check[] = [
   gpuCheck,
 ];
 
-/** `remedy` is empty if the check has none. */
-type Failure = Required<Mismatch> & { object: string; remedy: string };
-
-/** Failures that stop a replacement before it begins. @param node the one that is replaced. */
-export function blockingFailures({ checks }: HealthReport, node?: string): Failure[] {
-  const isCured = ({ result }: CheckReport): boolean =>
-    node !== undefined &&
-    result.outcome === 'fail' &&
-    result.problems?.every(({ curedBy }) => curedBy === node) === true;
-  return checks.filter((check) => !isCured(check) && !isExcusable(check)).flatMap(failureOf);
-}
-
-/** Existing failures that are reported and then ignored. */
-export function ignoredFailures({ checks }: HealthReport): Failure[] {
-  return checks.filter(isExcusable).flatMap(failureOf);
-}
-
-function failureOf({ id, result }: CheckReport): Failure[] {
-  if (result.outcome !== 'fail') return [];
-  const { expected, found, problems } = result;
-  const remedy = [...new Set(problems?.flatMap((problem) => problem.remedy ?? []))].join('\n');
-  return [{ object: id, expected, found, message: mismatchText(result, 'check'), remedy }];
+/** The checks that fail before a drain. Those that are excusable are warnings. @param first the node that leaves first. */
+export function healthFindings({ checks }: HealthReport, first?: string): Finding[] {
+  return checks.flatMap((check): Finding | [] => {
+    const { id: object, result } = check;
+    if (result.outcome !== 'fail') return [];
+    const [{ expected, found, problems }, why] = [result, mismatchText(result, 'check')];
+    if (isExcusable(check)) {
+      const message = `The health check '${object}' already fails, so the rollout will ignore this problem. ${why}`;
+      const next = person('Fix it first if the health checks should cover it.');
+      return warning('health-check-ignored', { object, expected, found, message, next });
+    }
+    if (first !== undefined && problems?.every(({ brokenNode }) => brokenNode === first)) return [];
+    const message = `No node is drained while the health check '${object}' fails. ${why}`;
+    const advice = [...new Set(problems?.flatMap(({ next }) => next?.text ?? []))].join('\n');
+    const next = person(advice || `Fix it first. Details: ${proxOps('health')}`);
+    return blocker('health-check-fails', { object, expected, found, message, next });
+  });
 }
 
 /** A check that did not finish reports no problems that could be excused. */
@@ -76,7 +76,9 @@ export async function keepBaseline(step: Step, lease: HeldLease, health: HealthR
   const before = other ? (other.before ?? {}) : baselineFrom(health);
   if (Object.keys(before).length === 0) return;
   await recordProgress(step, { before });
-  const known = ignoredFailures(health).map(({ message }) => message);
+  const known = health.checks
+    .filter(isExcusable)
+    .flatMap(({ result }) => (result.outcome === 'fail' ? mismatchText(result, 'check') : []));
   step.report(`The health checks will ignore what already fails before this change. ${known.join(' ')}`);
 }
 

@@ -1,5 +1,6 @@
 import { leftToRebuild, usedVolumes, type UsedVolume } from '../storage/longhorn/progress.js';
-import { skipped, verdict, type Check, type Symptom } from '../cluster/check.js';
+import { skipped, verdict, type Check, symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import { holds } from '../clients/kubernetesObjects.js';
 import { counted } from '../runtime/words.js';
@@ -24,25 +25,24 @@ export const longhornCheck: Check = {
 };
 
 /** Longhorn never uses such a disk again, so volumes may stay degraded without another sign of the cause. */
-export async function replacedDisks(kubernetes: Kubernetes, counts: (node: string) => boolean): Promise<Symptom[]> {
+export async function replacedDisks(kubernetes: Kubernetes, counts: (node: string) => boolean): Promise<Finding[]> {
   const nodes = (await kubernetes.list<LonghornNode>(`${LONGHORN_API}/nodes`)) ?? [];
   return nodes.flatMap(({ metadata: { name: node }, spec, status }) =>
     Object.entries(status?.diskStatus ?? {})
       .filter(([, disk]) => isReplaced(disk) && counts(node))
-      .map(([name]): Symptom => {
+      .map(([name]): Finding => {
         const disk = `the disk ${spec?.disks?.[name]?.path ?? name} of ${node}`;
-        return {
-          key: `disk ${name} of ${node}`,
-          text: `Longhorn does not use ${disk}`,
+        return symptom(`Longhorn does not use ${disk}`, {
           message: `Longhorn does not use ${disk}, because it is not the disk that Longhorn knows. If the old disk is gone, remove this one from the node in Longhorn, and add it again.`,
-          subject: `${node}:${name}`,
-        };
+          object: `disk ${name} of ${node}`,
+          acceptedAs: `${node}:${name}`,
+        });
       }),
   );
 }
 
 /** Until Longhorn has looked at the disks of a returned node, its replicas do not count, and the next node could not leave. */
-async function uncheckedDisks(view: ClusterView, counts: (node: string) => boolean): Promise<Symptom[]> {
+async function uncheckedDisks(view: ClusterView, counts: (node: string) => boolean): Promise<Finding[]> {
   const unchecked = ((await view.session.kubernetes.list<LonghornNode>(`${LONGHORN_API}/nodes`)) ?? [])
     .filter(({ status }) =>
       Object.values(status?.diskStatus ?? {}).some((disk) => isUnchecked(disk) && disk.storageScheduled),
@@ -52,22 +52,24 @@ async function uncheckedDisks(view: ClusterView, counts: (node: string) => boole
   if (unchecked.length === 0) return [];
   return (await view.nodes())
     .filter((node) => unchecked.includes(node.metadata.name) && holds(node, 'Ready'))
-    .map(({ metadata: { name } }) => ({
-      key: `disks of ${name}`,
-      text: `Longhorn has not checked the disks of ${name} yet`,
-      message: `Longhorn has not checked the disks of ${name} yet. It does so within a minute, if its manager runs on that node.`,
-    }));
+    .map(({ metadata: { name } }) =>
+      symptom(`Longhorn has not checked the disks of ${name} yet`, {
+        message: `Longhorn has not checked the disks of ${name} yet. It does so within a minute, if its manager runs on that node.`,
+        object: `disks of ${name}`,
+      }),
+    );
 }
 
 /** One for each missing replica: a volume that has always lacked one must still get back the one that it loses now. */
-function problemsOf(volume: UsedVolume): Symptom[] {
+function problemsOf(volume: UsedVolume): Finding[] {
   const { name, robustness, state, missing } = volume;
   // A volume that was only being attached before the change has no excuse for a missing replica afterwards.
   const first = robustness === 'unknown' && missing <= 0 ? `${name} unknown` : name;
-  return Array.from({ length: Math.max(1, missing) }, (_, index) => ({
-    key: index === 0 ? first : `${name} lacks ${index + 1}`,
-    text: `Longhorn volume ${name} is ${state}${index === 0 ? '' : ` and lacks ${index + 1} replicas`}`,
-    message: `The Longhorn volume ${name} is ${state}${missing > 1 ? `, and lacks ${missing} replicas` : ''}.`,
-    ...(robustness === 'degraded' && { recovering: true, left: leftToRebuild([volume]) }),
-  }));
+  return Array.from({ length: Math.max(1, missing) }, (_, index) =>
+    symptom(`Longhorn volume ${name} is ${state}${index === 0 ? '' : ` and lacks ${index + 1} replicas`}`, {
+      message: `The Longhorn volume ${name} is ${state}${missing > 1 ? `, and lacks ${missing} replicas` : ''}.`,
+      object: index === 0 ? first : `${name} lacks ${index + 1}`,
+      ...(robustness === 'degraded' && { recovering: true, left: leftToRebuild([volume]) }),
+    }),
+  );
 }

@@ -9,7 +9,7 @@ import { probeDuringJoin } from './networkProbes.js';
 import type { Resolver } from './probe/manifest.js';
 import { dnsPods } from './probe/place.js';
 
-type Failure = Extract<CheckResult, { outcome: 'fail' }>;
+type FailedCheck = Extract<CheckResult, { outcome: 'fail' }>;
 
 const PATHS: NamePath[] = ['cluster', 'node'];
 /** The only port that a pod's resolver can ask. */
@@ -28,7 +28,7 @@ export async function workingNamePaths(step: Step): Promise<NamePath[]> {
   const { session, settings, inputs, ctx } = step;
   const context = { session, settings, access: inputs.access, clock: ctx.clock };
   const lookups = new Lookups(step);
-  const ask = (): Promise<Failure[][]> => Promise.all(PATHS.map((path) => lookups.failures(context, path)));
+  const ask = (): Promise<FailedCheck[][]> => Promise.all(PATHS.map((path) => lookups.failures(context, path)));
   let failures = await ask();
   // The first pull of the image may take all of a probe's time.
   if (failures.flat().some(hasNotRun)) failures = await ask();
@@ -61,7 +61,7 @@ export function probeAfterChange(step: Step, paths: readonly NamePath[] = [], pu
       const lost = failures.flat().flatMap(({ problems = [] }) => problems);
       if (lost.length === 0) return result.outcome === 'fail' ? result : first;
       const others = result.outcome === 'fail' ? (result.problems ?? []) : [];
-      const blamed = lost.map((one) => ({ ...one, ...blame, subject: subjectOf(step) }));
+      const blamed = lost.map((one) => ({ ...one, ...blame, acceptedAs: subjectOf(step) }));
       return verdict([...others, ...blamed], first.expected, '');
     },
   };
@@ -73,7 +73,7 @@ class Lookups {
 
   constructor(private readonly step: Step) {}
 
-  async failures(ctx: CheckContext, path: NamePath): Promise<Failure[]> {
+  async failures(ctx: CheckContext, path: NamePath): Promise<FailedCheck[]> {
     // A DNS pod keeps the name servers that it started with. Behind the Service, the other pods would hide that.
     const pods = path === 'cluster' ? await dnsPods(ctx.session.kubernetes) : [];
     const own = pods.filter(({ node, port }) => node === this.step.node.name && port === DNS_PORT);

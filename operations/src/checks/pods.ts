@@ -5,7 +5,8 @@ import { subjectOf } from '../workloads/accepted.js';
 import { containersOf, keepsCrashing, STARTS_WITHIN } from '../workloads/podState.js';
 import { whyUnscheduled } from '../workloads/replicas.js';
 import { unreadyText, withoutReadyPod } from '../workloads/unready.js';
-import { isChecked, verdict, type Check, type Symptom } from '../cluster/check.js';
+import { isChecked, verdict, type Check, symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import { isProbe } from './probe/manifest.js';
 import { awaitsNewerApi } from '../cluster/staticPods.js';
 import { counted, named } from '../runtime/words.js';
@@ -24,7 +25,7 @@ const BROKEN = [
 export const podsCheck = podsCheckWith(troublesOf);
 export const podsBeforeCheck = podsCheckWith(earlySigns);
 
-function podsCheckWith(problemsOf: (pod: Pod, now: number) => Trouble[]): Check {
+function podsCheckWith(problemsOf: (pod: Pod, now: number) => Finding[]): Check {
   return {
     id: 'pods',
     describe: 'no pod crashes or stays Pending, and the critical namespaces are Ready',
@@ -35,9 +36,9 @@ function podsCheckWith(problemsOf: (pod: Pod, now: number) => Trouble[]): Check 
       const pods = all.filter((pod) => isChecked(ctx, pod.spec?.nodeName) && !awaitsNewerApi(pod, all));
       const now = ctx.clock.now();
       const problems = pods.flatMap((pod) =>
-        problemsOf(pod, now).map((found): Symptom => ({
-          key: keyOf(pod),
-          ...found,
+        problemsOf(pod, now).map((problem): Finding => ({
+          ...problem,
+          object: keyOf(pod),
           ...faultOf(pod),
           ...excusesOf(pod),
           pod: referenceTo(pod),
@@ -65,23 +66,23 @@ function podsText(pods: Pod[], unready: string[]): string {
  * Pods that run on every node (CNI, CSI, static pods) show problems of their node. Any other pod may crash for reasons
  * that have nothing to do with the node.
  */
-function faultOf({ metadata, spec }: Pod): Pick<Symptom, 'node'> {
+function faultOf({ metadata, spec }: Pod): Pick<Finding, 'node'> {
   const perNode = metadata.ownerReferences?.some(({ kind }) => kind === 'DaemonSet' || kind === 'Node');
   return perNode && spec?.nodeName !== undefined ? { node: spec.nodeName } : {};
 }
 
-function excusesOf(pod: Pod): Pick<Symptom, 'subject' | 'occasional'> {
+function excusesOf(pod: Pod): Pick<Finding, 'acceptedAs' | 'occasional'> {
   const workload = workloadOf(pod);
   if (workload.startsWith('CronJob ')) return { occasional: true };
   // A static pod is a part of the control plane.
-  return workload.startsWith('Node ') ? {} : { subject: subjectOf(workload) };
+  return workload.startsWith('Node ') ? {} : { acceptedAs: subjectOf(workload) };
 }
 
 /**
  * Before a node is drained, every pod counts that may fail the check later: one that is Pending for only a moment so far,
  * and one that is not Ready.
  */
-function earlySigns(pod: Pod, now: number): Trouble[] {
+function earlySigns(pod: Pod, now: number): Finding[] {
   const problems = troublesOf(pod, now, 0);
   if (problems.length > 0 || !isLiving(pod) || isProbe(pod)) return problems;
   return holds(pod, 'Ready') ? [] : trouble(pod, 'not Ready', 'is not Ready');
@@ -100,16 +101,14 @@ function keyOf(pod: Pod): string {
 
 /** The problems of one pod, as text. */
 export function podProblems(pod: Pod, now: number): string[] {
-  return troublesOf(pod, now).map(({ text }) => text);
+  return troublesOf(pod, now).map(({ message, found = message }) => found);
 }
 
-type Trouble = Pick<Symptom, 'text' | 'message'>;
-
-function trouble(pod: Pod, state: string, inWords: string): Trouble[] {
-  return [{ text: `${namespacedName(pod)}: ${state}`, message: `The pod ${namespacedName(pod)} ${inWords}.` }];
+function trouble(pod: Pod, state: string, inWords: string): Finding[] {
+  return [symptom(`${namespacedName(pod)}: ${state}`, `The pod ${namespacedName(pod)} ${inWords}.`)];
 }
 
-function troublesOf(pod: Pod, now: number, pendingFor = STARTS_WITHIN): Trouble[] {
+function troublesOf(pod: Pod, now: number, pendingFor = STARTS_WITHIN): Finding[] {
   const phase = pod.status?.phase;
   // The network check reports problems of the probe's pod.
   if (isProbe(pod) || !isLiving(pod)) return [];

@@ -1,4 +1,4 @@
-import type { Symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import type { Clock } from '../runtime/contract/contract.js';
 
 /** Milliseconds between two requests for one problem, and for a try to end. */
@@ -21,9 +21,9 @@ export class Retries {
     private readonly write: Writer | undefined,
   ) {}
 
-  async note(problems: readonly Partial<Symptom>[]): Promise<void> {
+  async note(problems: readonly Partial<Finding>[]): Promise<void> {
     const now = this.clock.now();
-    for (const { key = '', retry } of problems) {
+    for (const { object: key = '', retry } of problems) {
       if (!retry || this.dueAt.has(key) || now - (this.askedAt.get(key) ?? -Infinity) < ONE_TRY) continue;
       if (await this.write?.(retry.ask)) this.askedAt.set(key, now);
       else this.dueAt.set(key, retry.at + ONE_TRY);
@@ -31,7 +31,7 @@ export class Retries {
   }
 
   /** Whether the next try of one of the problems is still to come. The others may depend on it. */
-  awaitsTry(problems: readonly Partial<Symptom>[]): boolean {
-    return problems.some(({ key = '' }) => this.clock.now() < (this.dueAt.get(key) ?? 0));
+  awaitsTry(problems: readonly Partial<Finding>[]): boolean {
+    return problems.some(({ object: key = '' }) => this.clock.now() < (this.dueAt.get(key) ?? 0));
   }
 }

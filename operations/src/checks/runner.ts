@@ -6,11 +6,11 @@ import {
   type Check,
   type CheckContext,
   type CheckResult,
-  type Symptom,
   fail,
   newRound,
   type CheckRound,
 } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import { dnsCheck } from './dns.js';
 import { fluxCheck } from './flux.js';
 import { gpuCheck } from './gpu.js';
@@ -193,7 +193,7 @@ export async function awaitHealthy(ctx: CheckContext, options: HealthWait): Prom
 
 class Rounds {
   /** Those of the last round. A check that has failed itself counts as one. */
-  private problems: Partial<Symptom>[] = [];
+  private problems: Partial<Finding>[] = [];
   /** The last round that has failed; without one, the last round. */
   private shown = summariseChecks([]);
   private passes = 0;

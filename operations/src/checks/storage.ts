@@ -3,7 +3,8 @@ import { isLiving, isServing } from '../clients/podLife.js';
 import { staysOnNode, workloadOf } from '../workloads/objects.js';
 import { subjectOf } from '../workloads/accepted.js';
 import { cephProblems } from './ceph.js';
-import { isChecked, skipped, verdict, type Check, type CheckRound, type Symptom, symptom } from '../cluster/check.js';
+import { isChecked, skipped, verdict, type Check, type CheckRound, symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import { faults, leftToSync, nodeFaults } from '../storage/linstor/rules.js';
 import { LinstorUnreachable } from '../clients/linstor/client.js';
 import { onError } from '../runtime/errors.js';
@@ -48,7 +49,7 @@ export const storageBeforeCheck: Check = {
 
 interface Part {
   name: string;
-  problems: Symptom[];
+  problems: Finding[];
 }
 
 async function linstorPart(ctx: CheckRound): Promise<Part | undefined> {
@@ -77,11 +78,12 @@ async function csiPart(ctx: CheckRound): Promise<Part | undefined> {
   if (pods.length === 0) return undefined;
   const problems = pods
     .filter((pod) => !isServing(pod))
-    .map((pod) => ({
-      key: `CSI ${workloadOf(pod)}${staysOnNode(pod) ? ` on ${pod.spec?.nodeName}` : ''}`,
-      text: `CSI pod ${namespacedName(pod)} is not Ready`,
-      message: `The CSI pod ${namespacedName(pod)} is not Ready.`,
-      subject: subjectOf(workloadOf(pod)),
-    }));
+    .map((pod) =>
+      symptom(`CSI pod ${namespacedName(pod)} is not Ready`, {
+        message: `The CSI pod ${namespacedName(pod)} is not Ready.`,
+        object: `CSI ${workloadOf(pod)}${staysOnNode(pod) ? ` on ${pod.spec?.nodeName}` : ''}`,
+        acceptedAs: subjectOf(workloadOf(pod)),
+      }),
+    );
   return { name: counted(pods.length, 'CSI pod'), problems };
 }

@@ -1,7 +1,8 @@
 import { holds, talosAddress } from '../clients/kubernetesObjects.js';
 import { describeMissing, missingVolumes } from '../storage/dataDisk.js';
 import { askNodes } from '../clients/askNodes.js';
-import { isChecked, verdict, type Check, type CheckContext, type Symptom, symptom } from '../cluster/check.js';
+import { isChecked, verdict, type Check, type CheckContext, symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import { nextBootFindings } from '../node/bootGuard.js';
 import { problemsOfVolumes } from '../node/nextBoot.js';
 import { onError } from '../runtime/errors.js';
@@ -41,7 +42,7 @@ export const userVolumesCheck: Check = {
 async function detachedDisks(
   { session }: CheckContext,
   { name, vmId, dataSlots = [1] }: NodeTarget,
-): Promise<Symptom[]> {
+): Promise<Finding[]> {
   const { config } = (await session.proxmox.vm(vmId)) ?? {};
   return dataSlots
     .map((slot) => keyOf({ slot }))
@@ -58,7 +59,7 @@ async function symptomsOf(
   { session: { talos }, settings }: CheckContext,
   name: string,
   address: string,
-): Promise<Symptom[]> {
+): Promise<Finding[]> {
   const volumes = await talos.volumes(address);
   const missing = missingVolumes(volumes).map((volume) =>
     symptom(`${name}: ${describeMissing(volume)}`, `On ${name}, the user volume ${describeMissing(volume)}.`),
@@ -67,9 +68,8 @@ async function symptomsOf(
     if (missing.length === 0) throw error;
     return [];
   });
-  const later = nextBootFindings(name, atBoot, 'none', settings).map((finding) => ({
-    ...symptom(finding.message.replace(/\.$/, ''), finding.message),
-    ...(finding.next && { remedy: finding.next.text }),
-  }));
+  const later = nextBootFindings(name, atBoot, 'none', settings).map(({ message, next }) =>
+    symptom(message.replace(/\.$/, ''), { message, ...(next && { next }) }),
+  );
   return [...missing, ...later];
 }

@@ -43,7 +43,7 @@ function withoutAcceptedProblems(check: Check): Check {
     const result = await check.run(ctx);
     if (result.outcome !== 'fail' || result.problems === undefined) return result;
     const left = result.problems.filter(
-      ({ subject, occasional }) => !occasional && !isAcceptedMissing(subject, ctx.settings),
+      ({ acceptedAs, occasional }) => !occasional && !isAcceptedMissing(acceptedAs, ctx.settings),
     );
     if (left.length === result.problems.length) return result;
     return verdict(left, result.expected, `ignored: ${symptomsText(result.problems)}`);

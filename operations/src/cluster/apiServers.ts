@@ -1,5 +1,6 @@
 import type { ApiServers } from '../clients/apiServers.js';
-import { type Symptom, symptom } from './check.js';
+import { symptom } from './check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import type { EtcdView } from './etcdView.js';
 import { ended } from '../runtime/words.js';
 
@@ -8,19 +9,19 @@ import { ended } from '../runtime/words.js';
  * 1.14 the pod has no probe, so it is Ready between two crashes. Such a problem is never excused.
  * @param except the address of the node that leaves. Its replacement may be the cure.
  */
-export async function apiServerProblems(servers: ApiServers, view: EtcdView, except?: string): Promise<Symptom[]> {
-  const asked = view.members.map(async ({ id, hostname: node }): Promise<Symptom[]> => {
+export async function apiServerProblems(servers: ApiServers, view: EtcdView, except?: string): Promise<Finding[]> {
+  const asked = view.members.map(async ({ id, hostname: node }): Promise<Finding[]> => {
     const address = view.live.get(id)?.address;
     const why = address === undefined || address === except ? undefined : await servers.notReady(address);
     if (why === undefined) return [];
     const key = `API server of ${node}`;
-    return [{ key, text: `${key}: ${why}`, message: `The ${key} is not ready: ${ended(why)}`, node }];
+    return [symptom(`${key}: ${why}`, { message: `The ${key} is not ready: ${ended(why)}`, object: key, node })];
   });
   return (await Promise.all(asked)).flat();
 }
 
 /** Our own client falls back to the nodes' addresses. All other clients need the VIP. */
-export async function vipProblems(servers: ApiServers): Promise<Symptom[]> {
+export async function vipProblems(servers: ApiServers): Promise<Finding[]> {
   const why = await servers.notReady();
   return why === undefined
     ? []

@@ -1,7 +1,8 @@
-import { symptomsText, type Check, type CheckResult, type Symptom, sentencesOf } from './check.js';
+import { symptomsText, type Check, type CheckResult, sentencesOf } from './check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 
 /**
- * The problems before a node's replacement: `check key` of each, with its count. Plain JSON, kept in the lease while
+ * The problems before a node's replacement: `check object` of each, with its count. Plain JSON, kept in the lease while
  * the node is out of service.
  */
 export type Baseline = Record<string, number>;
@@ -14,8 +15,8 @@ export function baselineOf(checks: readonly { check: Check; result: CheckResult 
   const baseline: Baseline = {};
   for (const { check, result } of checks) {
     if (check.excusable !== true || result.outcome !== 'fail') continue;
-    for (const { key } of result.problems ?? []) {
-      const name = nameOf(check, key);
+    for (const { object } of result.problems ?? []) {
+      const name = nameOf(check, object);
       if (name in baseline || Object.keys(baseline).length < MOST) baseline[name] = (baseline[name] ?? 0) + 1;
     }
   }
@@ -29,10 +30,10 @@ export function baselineOf(checks: readonly { check: Check; result: CheckResult 
 export function withoutKnown(check: Check, result: CheckResult, baseline: Baseline): CheckResult {
   if (check.excusable !== true || result.outcome !== 'fail' || result.problems === undefined) return result;
   const left = { ...baseline };
-  const fresh: Symptom[] = [];
-  const known: Symptom[] = [];
+  const fresh: Finding[] = [];
+  const known: Finding[] = [];
   for (const problem of result.problems) {
-    const name = nameOf(check, problem.key);
+    const name = nameOf(check, problem.object);
     const count = left[name] ?? 0;
     left[name] = count - 1;
     (count > 0 ? known : fresh).push(problem);
@@ -43,6 +44,6 @@ export function withoutKnown(check: Check, result: CheckResult, baseline: Baseli
   return { outcome: 'pass', found: `nothing new; as before: ${symptomsText(known)}`, before: symptomsText(known) };
 }
 
-function nameOf({ id }: Check, key: string): string {
-  return `${id} ${key}`;
+function nameOf({ id }: Check, object: string): string {
+  return `${id} ${object}`;
 }

@@ -1,10 +1,8 @@
 import type { Session } from '../clients/session.js';
 import type { Clock, ClusterAccess, NodeTarget, Settings } from '../runtime/contract/contract.js';
-import type { RemainingWork } from '../runtime/time/waiting.js';
 import { listed, type Mismatch } from '../runtime/errors.js';
-import { firstMessages } from '../runtime/findings/finding.js';
+import { type Finding, firstMessages } from '../runtime/findings/finding.js';
 import { ended } from '../runtime/words.js';
-import type { PodReference } from './timeoutReasons.js';
 import { ClusterView } from './view.js';
 
 /** What a check works with. */
@@ -50,38 +48,11 @@ export interface WritingProbe {
   forget: () => void;
 }
 
-/** One thing that a health check has found wrong. */
-export interface Symptom {
-  /** Identifies the problem, even if a pod is recreated with another name or the text changes. */
-  key: string;
-  text: string;
-  /** The problem as a sentence. Absent: `text` is one. */
-  message?: string;
-  /** The node that causes the problem. Only then is the node rolled back for it. Absent: the cause is not known. */
-  node?: string;
-  /** The pod that does not work. A timeout quotes its events. */
-  pod?: PodReference;
-  /** Its name for `rollout.acceptMissing`. Absent: it cannot be accepted. */
-  subject?: string;
-  /** It comes and goes, like the pod of a CronJob, so no baseline shows whether it is new. It stops no rollout. */
-  occasional?: true;
-  /** Storage that copies data: it only needs time. */
-  recovering?: true;
-  /** Its controller tries again `at` this time, in milliseconds since the epoch. `ask` returns false if that is forbidden. */
-  retry?: { at: number; ask: () => Promise<boolean> };
-  /** How far it is from being solved, if that can be measured. */
-  left?: RemainingWork;
-  /** The broken node that causes it. It does not stop the replacement of that node. */
-  curedBy?: string;
-  /** What to do if it blocks a rollout. */
-  remedy?: string;
-}
-
 export type CheckResult =
   /** `before`: problems that already existed before the replacement, as text. */
   | { outcome: 'pass'; found: string; before?: string }
   /** Without `problems`, the check itself failed, and the state of the cluster is not known. `isLate`: it got no answer in time. */
-  | (Mismatch & { outcome: 'fail'; problems?: Symptom[]; isLate?: true })
+  | (Mismatch & { outcome: 'fail'; problems?: Finding[]; isLate?: true })
   /** The check does not apply to this cluster. */
   | { outcome: 'skipped'; why: string };
 
@@ -104,28 +75,41 @@ export function fail(expected: string, found: string, message: string): Extract<
   return { outcome: 'fail', expected, found, message };
 }
 
-/** A problem whose text is also its key. */
-export function symptom(text: string, message: string): Symptom {
-  return { key: text, text, message };
+/**
+ * The finding of a health check.
+ * @param found the problem in a few words.
+ * @param more its message, or further fields. `object` must stay the same while the problem lasts, even if a pod is recreated with another name.
+ */
+export function symptom(found: string, more: string | Partial<Finding> = {}): Finding {
+  const details = typeof more === 'string' ? { message: more } : more;
+  return {
+    code: 'health-check-fails',
+    severity: 'blocker',
+    topic: 'health',
+    object: found,
+    found,
+    message: ended(found),
+    ...details,
+  };
 }
 
 export function skipped(why: string): CheckResult {
   return { outcome: 'skipped', why };
 }
 
-/** Passes with `good` if there are no problems, otherwise fails with the first few. A plain text is also its key. */
-export function verdict(problems: (string | Symptom)[], expected: string, good: string): CheckResult {
+/** Passes with `good` if there are no problems, otherwise fails with the first few. */
+export function verdict(problems: (string | Finding)[], expected: string, good: string): CheckResult {
   if (problems.length === 0) return pass(good);
-  const all = problems.map((problem) => (typeof problem === 'string' ? { key: problem, text: problem } : problem));
+  const all = problems.map((problem) => (typeof problem === 'string' ? symptom(problem) : problem));
   return { ...fail(expected, symptomsText(all), sentencesOf(all).join(' ')), problems: all };
 }
 
 /** The first problems, for a person. */
-export function sentencesOf(problems: readonly Symptom[]): string[] {
-  return firstMessages(problems.map(({ text, message }) => message ?? ended(text)));
+export function sentencesOf(problems: readonly Finding[]): string[] {
+  return firstMessages(problems.map(({ message }) => message));
 }
 
 /** The first problems as text. */
-export function symptomsText(problems: readonly Symptom[]): string {
-  return listed(problems.map(({ text }) => text));
+export function symptomsText(problems: readonly Finding[]): string {
+  return listed(problems.map(({ message, found = message }) => found));
 }

@@ -1,7 +1,8 @@
 import { type Node, talosAddress } from '../clients/kubernetesObjects.js';
 import { messageOf } from '../runtime/errors.js';
 import { apiServerProblems, vipProblems } from './apiServers.js';
-import { verdict, type Check, type CheckContext, type Symptom, symptom } from './check.js';
+import { verdict, type Check, type CheckContext, symptom } from './check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import { readEtcd, unhealthyMembers, voters } from './etcdView.js';
 import { counted, ended, named } from '../runtime/words.js';
 
@@ -16,7 +17,7 @@ export const etcdCheck: Check = {
 };
 
 /** Problems, and a summary for the case that there are none. */
-export type State = { problems: (string | Symptom)[]; good: string };
+export type State = { problems: (string | Finding)[]; good: string };
 
 /** Of the etcd members and their API servers. */
 export async function etcdState(ctx: CheckContext): Promise<State> {

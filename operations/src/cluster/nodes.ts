@@ -1,5 +1,6 @@
 import { holds, type Node } from '../clients/kubernetesObjects.js';
-import { type Check, type CheckContext, isChecked, type Symptom, verdict, symptom, type CheckRound } from './check.js';
+import { type Check, type CheckContext, isChecked, verdict, symptom, type CheckRound } from './check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import { etcdCheck, etcdState, type State } from './etcdCheck.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { counted, named } from '../runtime/words.js';
@@ -41,9 +42,9 @@ export const nodesCheck: Check = {
 async function nodesState(ctx: CheckRound): Promise<State> {
   const all = await ctx.view.nodes();
   const nodes = all.filter(({ metadata }) => isChecked(ctx, metadata.name));
-  const problems: (string | Symptom)[] = nodes.flatMap((node) => {
+  const problems: (string | Finding)[] = nodes.flatMap((node) => {
     const { name } = node.metadata;
-    const wrong = (text: string, message = `${text}.`): Symptom[] => [{ ...symptom(text, message), node: name }];
+    const wrong = (text: string, message = `${text}.`): Finding[] => [{ ...symptom(text, message), node: name }];
     if (!holds(node, 'Ready')) return wrong(`${name} is not Ready`);
     // A person may keep a node cordoned in a healthy cluster. But that node is not in service.
     const manualCordon = ctx.only !== undefined && node.spec?.unschedulable === true ? ['cordoned'] : [];
@@ -57,7 +58,7 @@ async function nodesState(ctx: CheckRound): Promise<State> {
   return { problems, good: `${ctx.only ?? counted(nodes.length, 'node')} Ready` };
 }
 
-function unregistered(ctx: CheckContext, nodes: Node[]): Symptom[] {
+function unregistered(ctx: CheckContext, nodes: Node[]): Finding[] {
   return (ctx.members ?? [])
     .filter((name) => isChecked(ctx, name) && !nodes.some(({ metadata }) => metadata.name === name))
     .map((name) =>

@@ -2,7 +2,7 @@ import { type Node, talosAddress } from '../clients/kubernetesObjects.js';
 import type { ProxmoxSite, SiteGuest } from '../clients/proxmox/inventory.js';
 import type { EtcdStatus } from '../clients/talosOutput.js';
 import type { AuthenticatedAnswer } from '../cluster/caCertificates.js';
-import type { Symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import { type EtcdView, memberAt } from '../cluster/etcdView.js';
 import type { NodeTarget } from '../runtime/contract/contract.js';
 import type { FindingWith } from '../runtime/findings/finding.js';
@@ -112,7 +112,7 @@ export interface NewerRelease {
 /** What a caller has read already. */
 export interface Lists extends Pick<DiagnosisFacts, 'proxmox' | 'kubernetes' | 'lease'> {
   etcd?: Read<EtcdView> | undefined;
-  apiServers?: Symptom[] | undefined;
+  apiServers?: Finding[] | undefined;
 }
 
 /** The facts that those lists have about these nodes. Pure. */
@@ -123,7 +123,7 @@ export function listedFacts(lists: Lists, members: Member[]): DiagnosisFacts {
     const isOut = isJoining || lease?.inProgress.some(({ node }) => node === given.name);
     const member = isOut ? { ...given, isOut } : given;
     if (member.role === 'worker') return { member };
-    const { text: apiServer } = apiServers.find(({ node }) => node === member.name) ?? {};
+    const { found: apiServer } = apiServers.find(({ node }) => node === member.name) ?? {};
     return { member, apiServer, ...(etcd && { etcd: statusIn(etcd, member) }) };
   });
   return { proxmox, kubernetes, lease, nodes };

@@ -405,7 +405,7 @@ async function unhealthy(step: Step, health: HealthReport): Promise<never> {
   const failed = health.checks.flatMap(({ id, result }) => (result.outcome === 'fail' ? [{ id, ...result }] : []));
   // The new release may be why a workload is not back. Only a person can decide that.
   const mayBeRelease = fault !== '' || failed.some(({ id }) => id === 'workloads');
-  const subjects = failed.flatMap(({ problems = [] }) => problems.flatMap(({ subject }) => subject ?? []));
+  const subjects = failed.flatMap(({ problems = [] }) => problems.flatMap(({ acceptedAs }) => acceptedAs ?? []));
   const message = `The cluster was still not healthy after ${settings.healthTimeout} s (rollout.healthTimeout). ${healthText(health)}`;
   const remedy: NextAction = {
     fix: FIX,

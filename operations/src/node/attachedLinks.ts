@@ -1,9 +1,10 @@
+import { symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import { talosAddress, type Node } from '../clients/kubernetesObjects.js';
 import type { Session } from '../clients/session.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import { messageOf } from '../runtime/errors.js';
 import { subjectOn } from '../workloads/accepted.js';
-import type { MissingWorkload } from '../workloads/missing.js';
 import { readMasters } from '../workloads/networks.js';
 import type { ServedByNode } from '../workloads/served.js';
 import type { Step } from '../step/step.js';
@@ -24,18 +25,23 @@ export async function missingLinks(
   { kubernetes, talos }: Session,
   { node: name, attachments = [] }: ServedByNode,
   nodes: Node[],
-): Promise<MissingWorkload[]> {
+): Promise<Finding[]> {
   const node = nodes.find(({ metadata }) => metadata.name === name);
   if (!node || attachments.length === 0) return [];
   const [masters, present] = await Promise.all([readMasters(kubernetes), linksOf(talos, node).catch(messageOf)]);
-  return attachments.flatMap((attachment): MissingWorkload[] => {
+  return attachments.flatMap((attachment): Finding[] => {
     const subject = subjectOn(name, attachment);
     // Without `node`: what is not known must not cause a rollback.
     if (typeof present === 'string')
-      return [{ key: subject, subject, text: `could not check the network ${attachment} on ${name}: ${present}` }];
+      return [
+        symptom(`could not check the network ${attachment} on ${name}: ${present}`, {
+          object: subject,
+          acceptedAs: subject,
+        }),
+      ];
     const lost = (masters.get(attachment) ?? []).filter((link) => !present.includes(link));
     const text = `pods on ${name} cannot use the network ${attachment}, because the link ${lost.join(', ')} is missing`;
-    return lost.length > 0 ? [{ key: subject, subject, node: name, text }] : [];
+    return lost.length > 0 ? [symptom(text, { object: subject, acceptedAs: subject, node: name })] : [];
   });
 }
 

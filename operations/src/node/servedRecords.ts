@@ -1,11 +1,12 @@
 import { holds, type CsiNode, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import { symptomsText } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import { cordonedByUs } from '../cluster/nodes.js';
 import { usableAttachments } from './attachedLinks.js';
 import { describeUsable } from './usable.js';
 import { expectWithin, type Step } from '../step/step.js';
 import { awaitedBefore, continues, type EarlierNode } from '../workloads/earlierNodes.js';
-import { missingOf, readServing, type MissingWorkload } from '../workloads/missing.js';
+import { missingOf, readServing } from '../workloads/missing.js';
 import { claimableOn, readSlices } from '../workloads/resourceSlices.js';
 import { servesNothing, servedBy, withoutAccepted, type ServedByNode } from '../workloads/served.js';
 import { recordEarlier, recordProgress, releaseLease, requireLease, type HeldLease } from '../lease/rolloutLease.js';
@@ -67,12 +68,15 @@ async function waitedForEarlier(step: Step, node: Node): Promise<boolean> {
     },
     failure: 'What earlier nodes of this rollout served was not back',
     setting: 'rollout.healthTimeout',
-    remedy: () => ({ fix: 'fix it', accept: ['continue without what is missing', missing.map((one) => one.subject)] }),
+    remedy: () => ({
+      fix: 'fix it',
+      accept: ['continue without what is missing', missing.flatMap(({ acceptedAs }) => acceptedAs ?? [])],
+    }),
   });
 }
 
 /** Notes in the lease which records are due, and forgets those of finished rollouts. @returns what the node waits for. */
-async function reviewEarlier(step: Step, node: Node): Promise<MissingWorkload[]> {
+async function reviewEarlier(step: Step, node: Node): Promise<Finding[]> {
   const { earlier = [] } = (await requireLease(step)).record;
   if (earlier.length === 0) return [];
   const records = earlier.map((one) => withoutAccepted(one, step.settings));

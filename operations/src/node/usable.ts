@@ -1,4 +1,5 @@
-import type { Symptom } from '../cluster/check.js';
+import { symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import { holds, type Condition, type KubeObject, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import { listIfAllowed } from '../clients/listIfAllowed.js';
@@ -27,23 +28,23 @@ export async function describeUsable(kubernetes: Kubernetes, node: Node, pods: P
 }
 
 /** Why a node that has booted is of less use than before, although it is Ready. */
-export async function whyUnusable(kubernetes: Kubernetes, { node: name, machine }: ServedByNode): Promise<Symptom[]> {
+export async function whyUnusable(kubernetes: Kubernetes, { node: name, machine }: ServedByNode): Promise<Finding[]> {
   const node = machine && (await kubernetes.get<Node>(nodePath(name)));
   if (machine && !node)
-    return [{ key: name, text: `Kubernetes no longer lists ${name}. Its kubelet registers it when it restarts` }];
+    return [symptom(`Kubernetes no longer lists ${name}. Its kubelet registers it when it restarts`, { object: name })];
   if (!machine || !node || node.status?.nodeInfo?.bootID === machine.boot) return [];
   const problems = taintsOf(node)
     .filter(({ id }) => !machine.taints.includes(id))
-    .map(({ key, id }): Symptom => {
+    .map(({ key, id }): Finding => {
       const text = `${name} has the new taint ${id}, which keeps pods away`;
-      return { key: text, text, node: name, subject: subjectOn(name, key) };
+      return symptom(text, { node: name, acceptedAs: subjectOn(name, key) });
     });
   const request = machine.lacksCertificate ? undefined : await openRequest(kubernetes, name);
   if (!request) return problems;
   // Without `node`, because the machine of a rollback would need a certificate, too.
   const subject = subjectOn(name, 'serving-certificate');
   const text = `logs, exec and metrics fail on ${name}, because its kubelet has no serving certificate: ${stateOf(request)}`;
-  return [...problems, { key: subject, subject, text }];
+  return [...problems, symptom(text, { object: subject, acceptedAs: subject })];
 }
 
 /** Those that keep pods away, and that neither Kubernetes nor the stack file has set. */

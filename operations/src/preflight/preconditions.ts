@@ -8,7 +8,7 @@ import type { Settings } from '../runtime/contract/contract.js';
 import type { StorageSystem } from '../storage/backend.js';
 import { memberFindings, quorumFindings } from './rules/etcd/etcd.js';
 import { distinctFindings, type Finding } from '../runtime/findings/finding.js';
-import { healthFindings } from './rules/cluster/health.js';
+import { healthFindings } from '../checks/healthBeforeDrain.js';
 import { gatedAction } from './causes.js';
 import { cordonFindings } from './rules/cluster/cordons.js';
 import type { ChangeForRules } from './request.js';

@@ -1,5 +1,5 @@
 import { apiServerProblems } from '../cluster/apiServers.js';
-import type { Symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import type { EtcdView } from '../cluster/etcdView.js';
 import { readView, type LinstorView } from '../storage/linstor/placement.js';
 import type { HealthReport } from '../checks/runner.js';
@@ -58,7 +58,7 @@ export interface ClusterSnapshot {
   kubernetes: Read<KubernetesState>;
   etcd: Read<EtcdView>;
   /** API servers that are not ready. Absent: not known. */
-  apiServers?: Symptom[];
+  apiServers?: Finding[];
   proxmox: Read<ProxmoxSite>;
   /** Absent: the cluster has no LINSTOR, or its guard is disabled. */
   linstor?: Read<LinstorView>;

@@ -35,7 +35,7 @@ const WAS_USED = 'prox-ops.io/disk-was-used';
 /** For a node that joins for the first time. Longhorn may remember an earlier node with its name. */
 export async function reportRememberedDisks({ session, node, report }: Step): Promise<void> {
   const disks = await replacedDisks(session.kubernetes, (name) => name === node.name).catch(() => []);
-  for (const { text, message = text } of disks) report(message);
+  for (const { message } of disks) report(message);
 }
 
 /** A run that was killed after it had deleted the VM has noted them already. */

@@ -3,7 +3,8 @@ import { connect } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import { TALOS_PORT } from '../clients/talos.js';
 import { messageOf } from '../runtime/errors.js';
-import { verdict, type Check, symptom, type Symptom } from '../cluster/check.js';
+import { verdict, type Check, symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import type { ExpectedCluster } from './expected.js';
 import { timeSpanText } from './volumes.js';
 import { ended } from '../runtime/words.js';
@@ -31,7 +32,7 @@ interface Checked {
   what: string;
   /** Milliseconds since the epoch. Absent for a Talos API, whose certificate always expires within a day. */
   ends?: number;
-  problem?: Symptom;
+  problem?: Finding;
 }
 
 export function certificatesCheck(expected: ExpectedCluster): Check {

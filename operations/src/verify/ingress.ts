@@ -3,7 +3,8 @@ import { request as httpsRequest } from 'node:https';
 import { connect } from 'node:net';
 import { namespacedName, type KubeObject } from '../clients/kubernetesObjects.js';
 import { messageOf } from '../runtime/errors.js';
-import { skipped, verdict, type Check, symptom, type Symptom } from '../cluster/check.js';
+import { skipped, verdict, type Check, symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import type { Ingress } from '../clients/services.js';
 import { ended } from '../runtime/words.js';
 
@@ -31,7 +32,7 @@ export const ingressCheck: Check = {
   },
 };
 
-async function ingressProblems(ingress: Ingress): Promise<Symptom[]> {
+async function ingressProblems(ingress: Ingress): Promise<Finding[]> {
   const name = `Ingress ${namespacedName(ingress)}`;
   const [where] = ingress.status?.loadBalancer?.ingress ?? [];
   const address = where?.ip ?? where?.hostname;
@@ -78,7 +79,7 @@ async function answers({ tls, address, port, host, path }: Target): Promise<stri
   });
 }
 
-async function gatewayProblems(gateway: Gateway): Promise<Symptom[]> {
+async function gatewayProblems(gateway: Gateway): Promise<Finding[]> {
   const name = `Gateway ${namespacedName(gateway)}`;
   const address = gateway.status?.addresses?.[0]?.value;
   if (address === undefined) return [symptom(`${name}: no address`, `The ${name} has no address.`)];

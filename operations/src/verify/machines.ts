@@ -2,7 +2,8 @@ import type { TalosCli } from '../clients/talos.js';
 import type { ClockReading, Link, LinkAddress } from '../clients/talosOutput.js';
 import { askNodes, type NodeAnswer } from '../clients/askNodes.js';
 import type { ExpectedNode } from './expected.js';
-import { symptom, type Symptom } from '../cluster/check.js';
+import { symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import { ended } from '../runtime/words.js';
 
 /** What a machine reports about itself. */
@@ -47,7 +48,7 @@ export function nodeProblems<N extends ExpectedNode, T>(
   answers: ReadonlyMap<string, NodeAnswer<T>>,
   wrong: string,
   look: (node: N, found: T) => string[],
-): Symptom[] {
+): Finding[] {
   return nodes.flatMap((node) => {
     const answer = answers.get(node.name) ?? { trouble: 'not asked' };
     const problems = 'trouble' in answer ? [answer.trouble] : look(node, answer.found);

@@ -4,7 +4,8 @@ import { firstAnswer } from '../clients/session.js';
 import { TalosError } from '../clients/talos.js';
 import type { DiscoveredMember } from '../clients/talosOutput.js';
 import { messageOf, onError } from '../runtime/errors.js';
-import { verdict, type Check, symptom, type Symptom } from '../cluster/check.js';
+import { verdict, type Check, symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import type { ExpectedCluster, ExpectedNode } from './expected.js';
 import type { MachineReader } from './machines.js';
 import { counted, ended } from '../runtime/words.js';
@@ -32,7 +33,7 @@ async function discoveryProblems(
   registered: Node[],
   reader: MachineReader,
   asked: string[],
-): Promise<Symptom[]> {
+): Promise<Finding[]> {
   const known = [...nodes.map(({ name }) => name), ...registered.map(({ metadata }) => metadata.name)];
   // The discovery service lists a deleted machine for up to 30 minutes. Its address does not respond then, or belongs
   // to its successor.
@@ -56,7 +57,7 @@ async function discoveryProblems(
   }
 }
 
-function registeredProblems(nodes: ExpectedNode[], found: Node[]): Symptom[] {
+function registeredProblems(nodes: ExpectedNode[], found: Node[]): Finding[] {
   const machines = new Map(
     found.map(({ metadata, status }) => [metadata.name, status?.nodeInfo?.systemUUID.toLowerCase()]),
   );
@@ -69,7 +70,7 @@ function registeredProblems(nodes: ExpectedNode[], found: Node[]): Symptom[] {
   return [...listProblems('Kubernetes', nodes, [...machines.keys()]), ...elsewhere];
 }
 
-function listProblems(who: string, nodes: ExpectedNode[], found: string[]): Symptom[] {
+function listProblems(who: string, nodes: ExpectedNode[], found: string[]): Finding[] {
   const names = nodes.map(({ name }) => name);
   const missing = names.filter((name) => !found.includes(name));
   const unknown = found.filter((name) => !names.includes(name));

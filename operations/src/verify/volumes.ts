@@ -1,7 +1,8 @@
 import { namespacedName, type Condition, type KubeObject } from '../clients/kubernetesObjects.js';
 import { readView, wantedPlaces, type LinstorView } from '../storage/linstor/placement.js';
 import { diskfulOf, replicaHasData } from '../storage/linstor/rules.js';
-import { skipped, verdict, type Check, symptom, type Symptom } from '../cluster/check.js';
+import { skipped, verdict, type Check, symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import { listed } from '../runtime/errors.js';
 import { counted, ended } from '../runtime/words.js';
 
@@ -19,7 +20,7 @@ export const replicasCheck: Check = {
 };
 
 /** If the required number of replicas is not known, that is a problem, too. */
-function replicaProblems(view: LinstorView, name: string): Symptom[] {
+function replicaProblems(view: LinstorView, name: string): Finding[] {
   const good = diskfulOf(view.resources, name).filter(replicaHasData).length;
   const wanted = wantedPlaces(view, name);
   if (wanted === undefined) {

@@ -1,5 +1,6 @@
+import type { Finding } from '../runtime/findings/finding.js';
 import { holds, type Node } from '../clients/kubernetesObjects.js';
-import { missingOf, type MissingWorkload, type ServingObjects } from './missing.js';
+import { missingOf, type ServingObjects } from './missing.js';
 import { reportedRelease, type ServedByNode } from './served.js';
 
 /**
@@ -35,12 +36,7 @@ export function continues(record: EarlierNode, next: Node, nodes: Node[], { run,
  * What must be back before `next` leaves. Nothing if `next` is broken, or lacks something itself: then its replacement
  * or rollback is the repair.
  */
-export function awaitedBefore(
-  next: Node,
-  records: EarlierNode[],
-  cluster: ServingObjects,
-  moment: Moment,
-): MissingWorkload[] {
+export function awaitedBefore(next: Node, records: EarlierNode[], cluster: ServingObjects, moment: Moment): Finding[] {
   const binding = records.filter((record) => continues(record, next, cluster.nodes, moment));
   const own = binding.filter(({ node }) => node === next.metadata.name);
   if (!holds(next, 'Ready') || missingOf(own, cluster, moment.now).length > 0) return [];

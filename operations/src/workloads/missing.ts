@@ -1,4 +1,5 @@
-import type { Symptom } from '../cluster/check.js';
+import { symptom } from '../cluster/check.js';
+import type { Finding } from '../runtime/findings/finding.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import { namespacedName, type CsiNode, type Node, type Pod, type Volume } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing, isTerminating } from '../clients/podLife.js';
@@ -27,8 +28,6 @@ export interface ServingObjects {
   slices?: ResourceSlice[] | undefined;
 }
 
-export type MissingWorkload = Symptom & { subject: string };
-
 export async function readServing(view: ClusterView, records: readonly ServedByNode[]): Promise<ServingObjects> {
   const { kubernetes } = view.session;
   const workloads = records.flatMap((served) => Object.keys(served.workloads));
@@ -56,7 +55,7 @@ export async function slicesFor(
 }
 
 /** What the nodes served, is still wanted, and is not back. Devices and drivers come first: pods may wait for them. */
-export function missingOf(records: readonly ServedByNode[], cluster: ServingObjects, now: number): MissingWorkload[] {
+export function missingOf(records: readonly ServedByNode[], cluster: ServingObjects, now: number): Finding[] {
   const living = byWorkload(cluster.pods.filter(isLiving));
   // A DaemonSet leaves no ended pods behind: one that has failed waits for its next attempt.
   const daemons = byWorkload(cluster.pods.filter((pod) => !isTerminating(pod)));
@@ -72,16 +71,10 @@ export function missingOf(records: readonly ServedByNode[], cluster: ServingObje
       ...(served.networked ?? []).flatMap((name) => missingNetworks(name, served, living.get(name) ?? [])),
     ];
   });
-  return [...new Map(all.map((missing) => [missing.key, missing])).values()];
+  return [...new Map(all.map((missing) => [missing.object, missing])).values()];
 }
 
-function missingPods(
-  name: string,
-  before: number,
-  pods: Pod[],
-  cluster: ServingObjects,
-  now: number,
-): MissingWorkload[] {
+function missingPods(name: string, before: number, pods: Pod[], cluster: ServingObjects, now: number): Finding[] {
   const { wanted, ready } = countPods(name, pods, cluster, now);
   const expected = Math.min(before, wanted);
   if (ready >= expected) return [];
@@ -89,7 +82,7 @@ function missingPods(
   const why = late ? whyLate(late) : 'its controller has not replaced the others';
   const count = expected === 1 && pods.length > 1 ? 'no Ready pod' : `${ready} of ${expected} pods Ready`;
   const text = `${name} has ${count} (${why})`;
-  return [{ key: name, subject: subjectOf(name), text, ...(late && { pod: referenceTo(late) }) }];
+  return [symptom(text, { object: name, acceptedAs: subjectOf(name), ...(late && { pod: referenceTo(late) }) })];
 }
 
 /** For a deleted workload, the pods that exist are the pods that are wanted. */
@@ -111,18 +104,17 @@ function countPods(
 }
 
 /** Its pod is not evicted. So if there is none, the DaemonSet was deleted or no longer selects the node. */
-function missingDaemon(name: string, node: string, pods: Pod[], now: number): MissingWorkload[] {
+function missingDaemon(name: string, node: string, pods: Pod[], now: number): Finding[] {
   const here = pods.filter((pod) => nodeOfDaemon(pod) === node);
   const [first] = here;
   if (!first || here.some((pod) => isBack(pod, now))) return [];
   return [
-    {
-      key: `${name} ${node}`,
-      subject: subjectOf(name),
+    symptom(`${name} is not back (${whyLate(first)})`, {
+      object: `${name} ${node}`,
+      acceptedAs: subjectOf(name),
       node,
-      text: `${name} is not back (${whyLate(first)})`,
       pod: referenceTo(first),
-    },
+    }),
   ];
 }
 
@@ -132,11 +124,7 @@ export function nodeOfDaemon({ spec }: Pod): string | undefined {
   return spec?.nodeName ?? term?.matchFields?.[0]?.values?.[0];
 }
 
-function missingDevices(
-  { node: name, devices }: ServedByNode,
-  node: Node,
-  { pods }: ServingObjects,
-): MissingWorkload[] {
+function missingDevices({ node: name, devices }: ServedByNode, node: Node, { pods }: ServingObjects): Finding[] {
   const offered = devicesOf(node);
   return Object.entries(devices).flatMap(([device, { count, used }]) => {
     const found = offered[device] ?? 0;
@@ -146,7 +134,7 @@ function missingDevices(
   });
 }
 
-function missingClaimable({ node, claimable = {} }: ServedByNode, { slices }: ServingObjects): MissingWorkload[] {
+function missingClaimable({ node, claimable = {} }: ServedByNode, { slices }: ServingObjects): Finding[] {
   if (!slices) return [];
   const offered = claimableOn(node, slices);
   return Object.entries(claimable).flatMap(([driver, count]) => {
@@ -155,15 +143,21 @@ function missingClaimable({ node, claimable = {} }: ServedByNode, { slices }: Se
   });
 }
 
-function missingNetworks(name: string, { node, workloads, daemons }: ServedByNode, pods: Pod[]): MissingWorkload[] {
+function missingNetworks(name: string, { node, workloads, daemons }: ServedByNode, pods: Pod[]): Finding[] {
   const counts = (pod: Pod): boolean => name in workloads || (daemons.includes(name) && nodeOfDaemon(pod) === node);
   const pod = pods.find((one) => counts(one) && isServing(one) && lackedNetworks(one).length > 0);
   if (!pod) return [];
   const lack = `${namespacedName(pod)} runs without its network ${lackedNetworks(pod).join(', ')}. Delete it once Multus works on ${pod.spec?.nodeName}`;
-  return [{ key: `${name} networks`, subject: subjectOf(name), text: `the pod ${lack}`, message: `The pod ${lack}.` }];
+  return [
+    symptom(`the pod ${lack}`, {
+      message: `The pod ${lack}.`,
+      object: `${name} networks`,
+      acceptedAs: subjectOf(name),
+    }),
+  ];
 }
 
-function missingDrivers({ node, drivers }: ServedByNode, { csiNodes, volumes }: ServingObjects): MissingWorkload[] {
+function missingDrivers({ node, drivers }: ServedByNode, { csiNodes, volumes }: ServingObjects): Finding[] {
   const present = csiNodes.filter(({ metadata }) => metadata.name === node).flatMap(driversOf);
   const installed = new Set([...csiNodes.flatMap(driversOf), ...volumes.map(({ spec }) => spec?.csi?.driver)]);
   return drivers
@@ -171,9 +165,9 @@ function missingDrivers({ node, drivers }: ServedByNode, { csiNodes, volumes }: 
     .map((driver) => ofNode(node, driver, `CSI driver ${driver} is not registered on ${node}`));
 }
 
-function ofNode(node: string, name: string, text: string): MissingWorkload {
+function ofNode(node: string, name: string, text: string): Finding {
   const subject = subjectOn(node, name);
-  return { key: subject, subject, node, text };
+  return symptom(text, { object: subject, acceptedAs: subject, node });
 }
 
 function isBack(pod: Pod, now: number): boolean {

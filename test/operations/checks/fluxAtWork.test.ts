@@ -53,7 +53,7 @@ describe('Flux during a rollout', () => {
   it('has failed at a gate that no rollout has closed, and also after its first try since the last rollout', async () => {
     const failedAt = (lastTransitionTime: string) =>
       kustomization('gate', [{ ...late('Namespace/prox-ops')[0], lastTransitionTime }], AFTER_ROLLOUT);
-    const failed = async () => (await fluxProblems(world.kubernetes, 0)).problems.map(({ key }) => key);
+    const failed = async () => (await fluxProblems(world.kubernetes, 0)).problems.map(({ object }) => object);
     failedAt('2026-11-21T11:59:00Z');
     assert.deepEqual(await failed(), ['Kustomization flux/gate']);
     gate('False');

@@ -123,7 +123,7 @@ describe('verification', () => {
   async function assertProblems(id: string, ...wanted: string[][]): Promise<void> {
     const check = verifyChecks(expected, readers()).find((candidate) => candidate.id === id) ?? assert.fail(id);
     const result = await check.run(contextOf(world));
-    const texts = result.outcome === 'fail' ? (result.problems ?? []).map(({ text }) => text) : [];
+    const texts = result.outcome === 'fail' ? (result.problems ?? []).map(({ found = '' }) => found) : [];
     const found = texts.map((text, index) => wanted[index]?.filter((fact) => text.includes(fact)) ?? text);
     assert.deepEqual(found, wanted, resultText(result));
   }

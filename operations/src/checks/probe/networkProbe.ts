@@ -11,6 +11,7 @@ import {
   type CheckContext,
   type CheckResult,
   type WritingProbe,
+  symptom,
 } from '../../cluster/check.js';
 import { NETWORK_PROBE, PROBE_LABEL, probeJob, type ProbeJob, type ProbeSpec, type Resolver } from './manifest.js';
 import { outcomeOf, type ProbeOutcome } from './outcome.js';
@@ -191,7 +192,7 @@ class OneProbe {
       ? `A test pod on ${node} cannot connect through ${ended(why)}`
       : `The network test on ${node} did not run to its end: ${ended(why)}`;
     const result = fail(EXPECTED, text, message);
-    return isolated ? { ...result, problems: [{ key: node, text, message, node }] } : result;
+    return isolated ? { ...result, problems: [symptom(text, { message, object: node, node })] } : result;
   }
 }
 
@@ -199,7 +200,7 @@ function unresolved(node: string, resolver: Resolver, why: string): CheckResult 
   const subjects = { cluster: `Pods on ${node}`, node: `A new CoreDNS pod on ${node}` };
   const who = typeof resolver === 'object' ? `The DNS pod ${resolver.address} on ${node}` : subjects[resolver];
   const text = `${who} can no longer resolve names outside the cluster (${why})`;
-  return verdict([{ key: `${node} outside names`, text }], 'an answer for a name outside the cluster', '');
+  return verdict([symptom(text, { object: `${node} outside names` })], 'an answer for a name outside the cluster', '');
 }
 
 /** Whether a Job is older than its timeout, by the API server's clock. Then the run that created it was killed. */

@@ -236,7 +236,8 @@ export class ClusterPower implements ChangeMethod {
       return report(passedText(health));
     }
     const { result } = health.checks.find(({ id }) => id === 'workloads') ?? {};
-    const missing = result?.outcome === 'fail' ? (result.problems ?? []).flatMap(({ subject }) => subject ?? []) : [];
+    const missing =
+      result?.outcome === 'fail' ? (result.problems ?? []).flatMap(({ acceptedAs }) => acceptedAs ?? []) : [];
     const accept =
       missing.length > 0 ? `\nTo start without these workloads: ${howToAccept(missing, { name: 'start' })}` : '';
     throw new PreconditionFailed({

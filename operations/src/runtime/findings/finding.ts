@@ -6,6 +6,7 @@ import type { NodeDifference } from './difference.js';
 import type { BlockerCode, FindingCode } from './findingCodes.js';
 import type { NextAction } from './remedy.js';
 import type { FindingSubject } from './subject.js';
+import type { RemainingWork } from '../time/waiting.js';
 import { counted } from '../words.js';
 
 export const TOPICS = [
@@ -28,7 +29,7 @@ type Topic = (typeof TOPICS)[number];
 export const EFFECTS = ['data loss', 'downtime'] as const;
 
 /** Something that is wrong with the live cluster, or that would go wrong in a rollout. */
-export interface Finding {
+export interface Finding extends Waiting {
   /** Whole sentences: the consequence and its cause. */
   message: string;
   /** These two are only for values that a script would read: versions, sizes, counts. */
@@ -39,9 +40,9 @@ export interface Finding {
   /** blocker: the rollout would stop, or must not start. warning: it continues, at this cost or after this wait. */
   severity: 'blocker' | 'warning';
   topic: Topic;
-  /** The node whose replacement is affected; absent: all of them. */
+  /** The node whose replacement is affected; absent: all of them. A health check names only a node that causes the problem. */
   node?: string;
-  /** For people: a pod, a budget, a LINSTOR resource, a Proxmox host … */
+  /** For people: a pod, a budget, a LINSTOR resource, a Proxmox host … A health check recognizes its problem by it. */
   object: string;
   /** `object` as data. Only a finding that is related to others needs it. */
   subject?: FindingSubject;
@@ -49,6 +50,8 @@ export interface Finding {
   effect?: (typeof EFFECTS)[number];
   /** The names by which `rollout.expendableVolumes` accepts a loss. Absent: no setting accepts it. */
   lost?: string[];
+  /** The name by which `rollout.acceptMissing` accepts the failure of a health check. Absent: it cannot be accepted. */
+  acceptedAs?: string;
   /** The application that is down, if `object` is only its pod. */
   workload?: string;
   /** The node that does not work, if the advice is to fix or replace it. */
@@ -74,6 +77,20 @@ export interface Finding {
     /** Only for a node whose VM does not run: a clause that can follow "because". */
     because?: string;
   };
+}
+
+/** What a wait for the health checks needs to know about a problem. */
+interface Waiting {
+  /** The pod that does not work. A timeout quotes its events. */
+  pod?: { namespace: string; name: string; uid?: string };
+  /** It comes and goes, like the pod of a CronJob, so no baseline shows whether it is new. It stops no rollout. */
+  occasional?: true;
+  /** Storage that copies data: it only needs time. */
+  recovering?: true;
+  /** Its controller tries again `at` this time, in milliseconds since the epoch. `ask` returns false if that is forbidden. */
+  retry?: { at: number; ask: () => Promise<boolean> };
+  /** How far it is from being solved, if that can be measured. */
+  left?: RemainingWork;
 }
 
 /** A finding of a rule that always fills in these fields. */
@@ -132,9 +149,9 @@ export function findingsAbout(topic: Topic): Makers {
 }
 
 /** A finding in JSON, in the event log and for programs of users. */
-export interface PublishedFinding extends Omit<
+export interface PublishedFinding extends Pick<
   Finding,
-  'code' | 'subject' | 'difference' | 'refusedAs' | 'message' | 'cause'
+  'severity' | 'topic' | 'node' | 'object' | 'effect' | 'lost' | 'workload' | 'brokenNode' | 'ways' | 'next'
 > {
   message?: string;
   expected: string;

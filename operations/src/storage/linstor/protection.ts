@@ -1,5 +1,6 @@
 import type { LinstorDefinition, LinstorNode, LinstorPool, LinstorResource } from '../../clients/linstor/types.js';
-import type { Symptom } from '../../cluster/check.js';
+import { symptom } from '../../cluster/check.js';
+import type { Finding } from '../../runtime/findings/finding.js';
 import { counted } from '../../runtime/words.js';
 import { groupOf, inheritedProperty, wantedPlaces, type LinstorView } from './placement.js';
 import { findNamed, hasFlag, isAmongNames, isDiskful, isDrbd, isLeftover, isOpen, sameName } from './rules.js';
@@ -13,7 +14,7 @@ export const TIE_BREAKERS = 'DrbdOptions/auto-add-quorum-tiebreaker';
 const DEFAULT_GROUP = 'DfltRscGrp';
 
 /** Each problem lasts until someone repairs it. @param away nodes that are out of service. */
-export function missingProtection(view: LinstorView, away: readonly string[] = []): Symptom[] {
+export function missingProtection(view: LinstorView, away: readonly string[] = []): Finding[] {
   const present = view.nodes.filter(({ name }) => !isAmongNames(name, away) && !isLeftover(view, name));
   return [
     ...view.pools.filter((pool) => isUnusable(pool) && findNamed(present, pool.node_name)).map(missingPool),
@@ -25,9 +26,13 @@ export function missingProtection(view: LinstorView, away: readonly string[] = [
   ];
 }
 
-function lasting(what: string, name: string, repair: string): Symptom {
+function lasting(what: string, name: string, repair: string): Finding {
   const subject = `linstor/${name.toLowerCase().replaceAll('_', '-')}`;
-  return { key: what, text: `LINSTOR ${what} (${repair})`, message: `The LINSTOR ${what}. ${repair}\n`, subject };
+  return symptom(`LINSTOR ${what} (${repair})`, {
+    message: `The LINSTOR ${what}. ${repair}\n`,
+    object: what,
+    acceptedAs: subject,
+  });
 }
 
 /** Its volume group, thin pool or directory does not exist on the node. */
@@ -35,12 +40,12 @@ export function isUnusable({ provider_kind: kind, total_capacity: total }: Linst
   return kind !== 'DISKLESS' && total === 0;
 }
 
-function missingPool({ storage_pool_name: pool, node_name: node }: LinstorPool): Symptom {
+function missingPool({ storage_pool_name: pool, node_name: node }: LinstorPool): Finding {
   const repair = `Find out why: linstor storage-pool list --nodes ${node}`;
   return lasting(`storage pool ${pool} on ${node} has no capacity`, pool, repair);
 }
 
-function missingTieBreaker(view: LinstorView, definition: LinstorDefinition, nodes: LinstorNode[]): Symptom[] {
+function missingTieBreaker(view: LinstorView, definition: LinstorDefinition, nodes: LinstorNode[]): Finding[] {
   const [node] = placesForTieBreaker(view, definition, nodes);
   // Rules for the placement may leave no node for it.
   if (!node || hasPlacementRules(view, definition)) return [];
@@ -49,7 +54,7 @@ function missingTieBreaker(view: LinstorView, definition: LinstorDefinition, nod
   return [lasting(`resource ${definition.name} has no tie breaker${harm}`, definition.name, repair)];
 }
 
-function missingReplicas(view: LinstorView, { name: resource, resource_group_name }: LinstorDefinition): Symptom[] {
+function missingReplicas(view: LinstorView, { name: resource, resource_group_name }: LinstorDefinition): Finding[] {
   const group = resource_group_name ?? DEFAULT_GROUP;
   const count = votersOf(view, resource).filter(isDiskful).length;
   const wanted = wantedPlaces(view, resource) ?? 0;

@@ -35,7 +35,7 @@ describe("what protects LINSTOR's data, on three workers", () => {
 
   async function health(): Promise<string[]> {
     const result = await storageCheck.run(contextOf(world));
-    return result.outcome === 'fail' ? (result.problems ?? []).map(({ key }) => key) : [];
+    return result.outcome === 'fail' ? (result.problems ?? []).map(({ object }) => object) : [];
   }
 
   it('is complete again after an evacuation whose flag the operator has cleared', async () => {

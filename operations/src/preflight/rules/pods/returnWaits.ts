@@ -17,7 +17,6 @@ import { volumesElsewhere } from '../../../scheduler/volumeFilters.js';
 import type { KubernetesState } from '../../snapshot.js';
 import { howToAccept } from '../../../runtime/findings/remedy.js';
 import { whyNotOn } from '../../../scheduler/causes.js';
-import { ended } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
 
 const { blocker } = findingsAbout('health');
@@ -31,11 +30,11 @@ export function earlierNodeFindings(
   const first = changes.find(({ action }) => action !== 'add');
   const next = state.nodes.find(({ metadata }) => metadata.name === first?.name);
   const records = (state.lease?.earlier ?? []).map((record) => withoutAccepted(record, settings));
-  return (next ? awaitedBefore(next, records, state, { now }) : []).map(({ subject, text, message = ended(text) }) =>
+  return (next ? awaitedBefore(next, records, state, { now }) : []).map(({ acceptedAs = '', message }) =>
     blocker('earlier-service-missing', {
-      object: subject,
+      object: acceptedAs,
       message: `The rollout would wait for something that an earlier node served, and that is not back. ${message}`,
-      next: person(`Fix it, or continue without it: ${howToAccept([subject])}`),
+      next: person(`Fix it, or continue without it: ${howToAccept([acceptedAs])}`),
     }),
   );
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS } from '../../../../../operations/src/runtime/contract/settings';
 import { healthBeforeDrain } from '../../../../../operations/src/checks/healthBeforeDrain';
-import { healthFindings } from '../../../../../operations/src/preflight/rules/cluster/health';
+import { healthFindings } from '../../../../../operations/src/checks/healthBeforeDrain';
 import { World } from '../../../support/world';
 
 describe('preflight: existing problems', () => {

@@ -1,9 +1,9 @@
 import { formBatches, nextBatch, type Batch } from '@prox-ops/operations/preflight/batches/batches';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { stackConfig } from '../stack/stackFile';
 import type { PlannedNode } from './rollPlan';
 import { readClusterSnapshot, type RolloutContext } from './rolloutContext';
 import { preflightRequest } from './preflightRequest';
+import { StackView } from '../engine/view';
 
 /** Nodes that are replaced at the same time. */
 export interface PlannedBatch {
@@ -37,8 +37,8 @@ export async function planNextBatch(
 ): Promise<PlannedBatch> {
   const { stack, parallel = 1, ownNode } = options;
   if (parallel < 2) return { nodes: left.slice(0, 1) };
-  const config = await stackConfig(stack);
-  const snapshot = await readClusterSnapshot(stack, config);
+  const view = new StackView(stack);
+  const [config, snapshot] = [await view.config(), await readClusterSnapshot(view)];
   if ('unbuilt' in snapshot) return { nodes: left.slice(0, 1), alone: snapshot.unbuilt };
   const request = preflightRequest({ nodes: left, prepare: [] }, config);
   return planned(nextBatch(snapshot, request, parallel, alwaysAlone(ownNode)), left);

@@ -16,28 +16,27 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
-import { clusterAccess, proxmoxToken, savedEtcd, settingsOfSteps } from '../engine/access/access';
+import { proxmoxToken, savedEtcd, settingsOfSteps } from '../engine/access/access';
 import { wayToProxmox } from '../engine/access/wayToProxmox';
 import { findInterruptedCreations, type InterruptedCreation } from '../engine/vms/interruptedCreations';
 import { describeLock } from '../engine/locks/owner';
 import type { StackLock } from '../engine/locks/store';
-import { readState, type StackState } from '../engine/state/state';
+import type { StackState } from '../engine/state/state';
 import { Blocked, CommandError } from '../run/exit';
-import { stackConfig } from '../stack/stackFile';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
-import { compareCluster, type Comparison, type Depth } from './drift/compare';
+import { type Comparison, type Depth, diagnoseCluster } from './drift/compare';
 import type { TokenAccess } from './privileges';
 import { backendPorts, clusterPorts } from '../engine/access/ports';
 import { planPorts } from './ports';
 import { hasProxmox } from '../../config/nodes/metal';
 import { proxmoxOf } from '../engine/access/clients';
-import { type ReadConfigurations, readingOnce } from './readOnce';
-import { newRound } from '@prox-ops/operations/cluster/check';
+import { StackView } from '../engine/view';
 
 const { blocker, warning } = findingsAbout('lock');
 
 /** The cluster and Proxmox as they are now. It does not depend on the plan, so both are read at the same time. */
 export interface RolloutContext {
+  view: StackView<Stack>;
   config: StackConfig;
   state: StackState;
   snapshot: ClusterSnapshot | NoCluster;
@@ -47,8 +46,6 @@ export interface RolloutContext {
   interruptedVms: InterruptedCreation[];
   /** Addresses of the current and the planned control planes. */
   controlPlanes: string[];
-  /** What the snapshot has read, for `compareMachines`. */
-  configurations?: ReadConfigurations;
   /** Set by `compareMachines`. */
   causes?: Diagnosed[];
   /** Also set by `compareMachines`, if the Kubernetes API answers. */
@@ -57,14 +54,12 @@ export interface RolloutContext {
 
 /** Changes nothing. @param isFirstBuild no cluster is asked, because that would take until a timeout. */
 export async function readRolloutContext(stack: Stack, isFirstBuild = false): Promise<RolloutContext> {
-  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
+  const view = new StackView(stack);
+  const { config, state } = await view.configAndState();
   // A control plane that was removed from the stack file is still an etcd member until a rollout removes it.
   const controlPlanes = [...new Set([...plannedControlPlanes(config), ...state.controlPlanes()])];
-  const configurations: ReadConfigurations = new Map();
   const readSnapshot = async (): Promise<RolloutContext['snapshot']> => {
-    const found = isFirstBuild
-      ? { unbuilt: 'it is not built yet' }
-      : await readClusterSnapshot(stack, config, controlPlanes, configurations);
+    const found = isFirstBuild ? { unbuilt: 'it is not built yet' } : await readClusterSnapshot(view);
     if (!('unbuilt' in found) || state.isBuilt()) return found;
     return { ...found, proxmox: await tryRead(async () => (await proxmoxOf(stack, config)).site()) };
   };
@@ -76,19 +71,19 @@ export async function readRolloutContext(stack: Stack, isFirstBuild = false): Pr
   ]);
   // Without it, the plan skips its checks of Proxmox. That is right only if the snapshot reports that Proxmox is unreachable.
   const token = known ?? (siteIn({ snapshot }) && (await readToken(stack, config)));
-  return { config, state, snapshot, locks, token, interruptedVms, controlPlanes, configurations };
+  return { view, config, state, snapshot, locks, token, interruptedVms, controlPlanes };
 }
 
 /** The context, with its causes and with its manual changes. Without the Kubernetes API, only the causes are known. */
 export async function compareMachines(
-  stack: Stack,
+  _stack: Stack,
   context: RolloutContext,
   depth: Depth = 'manual changes',
 ): Promise<RolloutContext> {
   const { snapshot, state } = context;
   if ('unbuilt' in snapshot || !state.isBuilt()) return context;
   const answers = kubernetesIn(context) !== undefined;
-  const machines = await compareCluster(stack, { ...context, lists: listsOf(snapshot) }, answers ? depth : 'causes');
+  const machines = await diagnoseCluster(context.view, answers ? depth : 'causes', listsOf(snapshot));
   return { ...context, causes: machines.causes, ...(answers && { machines }) };
 }
 
@@ -120,28 +115,21 @@ function plannedControlPlanes(config: StackConfig): string[] {
 }
 
 /** The cluster as it is now. */
-export async function readClusterSnapshot(
-  stack: Stack,
-  config: StackConfig,
-  controlPlanes = plannedControlPlanes(config),
-  configurations?: ReadConfigurations,
-): Promise<RolloutContext['snapshot']> {
+export async function readClusterSnapshot(stackView: StackView): Promise<RolloutContext['snapshot']> {
+  const { stack } = stackView;
+  const config = await stackView.config();
   try {
-    const access = await clusterAccess(stack, config);
-    const [{ deps, clock }, all] = [clusterPorts(stack), { ...access, controlPlanes }];
-    const round = newRound({
-      session: await deps.connect(all, clock),
-      access: all,
-      settings: settingsOfSteps(stack, config),
-      clock,
-    });
-    const snapshot = await readCluster(round, deps.env);
+    const view = await stackView.cluster();
+    const { session, controlPlanes } = view;
+    const { clock, deps } = clusterPorts(stack);
+    const access = { ...(await stackView.access()), controlPlanes };
+    const snapshot = await readCluster(
+      { view, session, access, settings: settingsOfSteps(stack, config), clock },
+      deps.env,
+    );
     const saved = savedEtcd(stack, config);
     if (saved === undefined || 'value' in snapshot.kubernetes)
-      return await withBootProblems(
-        snapshot,
-        readingOnce(clusterPorts(stack).talos(access.talosconfig), configurations),
-      );
+      return await withBootProblems(snapshot, await stackView.machines());
     return { unbuilt: `the only control plane is being replaced, and its etcd is in ${saved}` };
   } catch (error) {
     if (error instanceof CommandError) return { unbuilt: error.message };

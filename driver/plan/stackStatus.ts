@@ -9,17 +9,14 @@ import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { faults } from '@prox-ops/operations/storage/linstor/rules';
 import { planCluster, type NodePlan } from '../../config/plan';
 import { heldNodes } from '../../config/releases/held';
-import { connectCluster } from '../engine/access/access';
-import type { ReadableStack } from '../engine/state/directRead';
 import { groupedBy } from '../run/format';
-import { stackConfig } from '../stack/stackFile';
-import { readState } from '../engine/state/state';
 import { clusterPorts } from '../engine/access/ports';
 import { type Comparison, differencesIn, type WithValues } from './drift/compare';
 import { compareNow } from './drift/compareNow';
 import { differenceText } from './drift/differenceText';
 import { planPorts } from './ports';
 import { failedReleaseFindings } from './rules/failedReleases';
+import type { StackView } from '../engine/view';
 
 /** A stack's nodes in the stack file and in the cluster. */
 export interface StackStatus
@@ -43,11 +40,11 @@ export interface StackStatus
 }
 
 /** Reads the cluster and its machines. Changes nothing. */
-export async function stackStatus(stack: ReadableStack): Promise<StackStatus & WithValues> {
-  // The state first: it has the cluster's credentials.
-  const [config] = await Promise.all([stackConfig(stack), readState(stack)]);
+export async function stackStatus(view: StackView): Promise<StackStatus & WithValues> {
+  const { stack } = view;
+  const { config } = await view.configAndState();
   const { nodes } = planCluster(config);
-  const { linstor } = await connectCluster(stack, config);
+  const { linstor } = (await view.cluster()).session;
   let linstorTrouble: string | undefined;
   const noteWhy = onError([LinstorUnreachable, LinstorError], ({ message }): undefined => {
     linstorTrouble = message;
@@ -55,7 +52,7 @@ export async function stackStatus(stack: ReadableStack): Promise<StackStatus & W
   const [{ sides, facts, ...compared }, replicas] = await Promise.all([
     clusterPorts(stack)
       .provideTalosctl()
-      .then(() => compareNow(stack, 'all')),
+      .then(() => compareNow(view, 'all')),
     linstor?.resources().catch(noteWhy),
   ]);
   const { kubernetes, lease } = facts;

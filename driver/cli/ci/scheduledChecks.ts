@@ -9,26 +9,28 @@ import { agesOf, type SecretAge } from '../../features/secrets/ages';
 import { checksText } from '../../show/checks';
 import { markdownBlock, markdownText } from '../../show/markdown';
 import { hasOwnPins, knownPins } from '../../stack/pins';
-import { stackConfig, stackFileOf } from '../../stack/stackFile';
+import { stackFileOf } from '../../stack/stackFile';
 import { compareVersions, type Versions } from '../../stack/versions';
 import { readHealth } from '../commands/health';
 import { agesText, requireSecrets } from '../commands/secrets';
 import { installedVersions } from '../commands/versions';
 import { waitingText } from '../../features/automation/waiting';
 import type { ScheduledResult } from '../../features/automation/ci/issues';
+import { StackView } from '../../engine/view';
 
 type Verdict = Pick<ScheduledResult, 'ok' | 'text'>;
 
 export async function runScheduledChecks(stack: Stack): Promise<ScheduledResult[]> {
+  const view = new StackView(stack);
   let reading: Promise<StackStatus> | undefined;
-  const status = (): Promise<StackStatus> => (reading ??= stackStatus(stack));
+  const status = (): Promise<StackStatus> => (reading ??= stackStatus(view));
   const files = { stackName: stack.name, directory: stack.workspace.workDir, stackFile: stackFileOf(stack) };
   return [
     await resultOf('health', `${stack.name}: the cluster is unhealthy`, async () =>
       healthVerdict(await readHealth(stack)),
     ),
     await resultOf('stale-versions', `${stack.name}: some versions are not the wanted ones`, async () =>
-      versionsVerdict(await versionsOf(stack), outdatedNodes(await status())),
+      versionsVerdict(await versionsOf(view), outdatedNodes(await status())),
     ),
     await resultOf('secrets-age', `${stack.name}: Talos secrets are due for renewal`, async () => {
       const held = await requireSecrets(stack);
@@ -36,7 +38,7 @@ export async function runScheduledChecks(stack: Stack): Promise<ScheduledResult[
       return secretsVerdict(ages, agesText(held, ages));
     }),
     await resultOf('waiting', `${stack.name}: a merged change is waiting`, async () => {
-      const text = await waitingText(files, await stackConfig(stack), (await status()).edits);
+      const text = await waitingText(files, await view.config(), (await status()).edits);
       if (text === undefined) return { ok: true, text: 'No change has missed its maintenance window.' };
       return { ok: false, text: markdownBlock(text) };
     }),
@@ -53,14 +55,14 @@ export async function resultOf(id: string, title: string, check: () => Promise<V
   }
 }
 
-async function versionsOf(stack: Stack): Promise<Versions> {
-  const config = await stackConfig(stack);
+async function versionsOf(view: StackView): Promise<Versions> {
+  const config = await view.config();
   const known = knownPins();
   const release = config.releases[config.releases.active] ?? known.release;
   // In an installed package, the pins are only defaults for new clusters. The stack file says what should run.
-  const areOwn = hasOwnPins(stack.workspace.workDir);
+  const areOwn = hasOwnPins(view.stack.workspace.workDir);
   const pins = areOwn ? known : { ...known, release, extensions: {}, images: {} };
-  return compareVersions(pins, config, planCluster(config).nodes, await installedVersions(stack), areOwn);
+  return compareVersions(pins, config, planCluster(config).nodes, await installedVersions(view), areOwn);
 }
 
 export function healthVerdict(report: HealthReport): Verdict {

@@ -9,7 +9,7 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { planCluster } from '../../../config/plan';
 import { sayResult, warn } from '../../../tools/print';
-import { clusterAccess, settingsOfSteps } from '../../engine/access/access';
+import { settingsOfSteps } from '../../engine/access/access';
 import type { ReadableStack } from '../../engine/state/directRead';
 import { CommandError, ExitCode } from '../../run/exit';
 import { printable } from '../../run/format';
@@ -18,17 +18,15 @@ import { secrets } from '../../run/secretFilter';
 import { watchInterrupts } from '../../run/interrupts';
 import { clusterPorts } from '../../engine/access/ports';
 import { readableStack } from '../../engine/project/project';
-import { readState } from '../../engine/state/state';
-import { stackConfig } from '../../stack/stackFile';
 import { checksText } from '../../show/checks';
 import { projectFrom, type CommonOptions } from './options';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import { type DiagnosedReport, diagnosedReport, withoutApi } from '../../features/verify/diagnosed';
-import type { Comparison } from '../../plan/drift/compare';
-import { diagnoseCluster } from '../../plan/drift/compareNow';
+import { type Comparison, diagnoseCluster } from '../../plan/drift/compare';
 import { causeLines } from '../../show/findings';
 import { checksJson } from '../../show/json';
 import { recordedCustody } from '@prox-ops/operations/dataDisk/custody';
+import { StackView } from '../../engine/view';
 
 /**
  * `prox-ops health`: runs the health checks that follow each replacement, once or until they pass. Its only change is a
@@ -72,15 +70,17 @@ type Report = DiagnosedReport & { node?: string; logs?: LogEnd[] };
 
 export async function readHealth(stack: ReadableStack, options: HealthOptions = {}): Promise<Report> {
   const { node, wait = false, probe = false, signal = new AbortController().signal } = options;
-  const config = await stackConfig(stack);
+  const view = new StackView(stack);
+  const config = await view.config();
   const { nodes } = planCluster(config);
   const planned = nodes.find(({ name }) => name === node);
   if (node !== undefined && !planned)
     throw new CommandError(`The stack file has no node ${node}. It has ${nodes.map(({ name }) => name).join(', ')}.`);
-  const access = await clusterAccess(stack, config);
+  const access = await view.access();
   const { deps, clock } = clusterPorts(stack);
-  const session = await deps.connect(access, clock);
-  const joined = (await readState(stack)).joinedNodes().filter(({ name }) => name in config.nodes);
+  const cluster = await view.cluster();
+  const { session } = cluster;
+  const joined = (await view.state()).joinedNodes().filter(({ name }) => name in config.nodes);
   const context = {
     members: joined.map(({ name }) => name),
     withDataDisks: joined.filter((node) => recordedCustody(node) === 'held'),
@@ -98,18 +98,18 @@ export async function readHealth(stack: ReadableStack, options: HealthOptions = 
   const checks = [...builtIn, userVolumesCheck, ...ownChecks(context.settings)];
   const waiting = { signal, checks, report: warn, talos: clusterPorts(stack).talos(access.talosconfig) };
   const awaitIt = planned ? awaitHealthy : awaitRestored;
-  const diagnosed = async (): Promise<Comparison> => {
-    const found = await diagnoseCluster(stack);
+  const diagnosed = async (pass: StackView): Promise<Comparison> => {
+    const found = await diagnoseCluster(pass);
     const isShown = ({ cause }: Diagnosed): boolean =>
       [undefined, cause.node].includes(node) || !cause.node || cause.stopsApi;
     return { ...found, causes: found.causes.filter(isShown).map((one) => withoutOwnCommand(one, node)) };
   };
-  const before = await diagnosed();
+  const before = await diagnosed(view);
   if (wait) for (const line of causeLines(before.causes)) warn(line);
   const checked = wait
     ? await awaitIt(context, waiting)
-    : (withoutApi(checks, before) ?? (await runChecks(context, checks)));
-  const { causes } = wait && (before.causes.length > 0 || !checked.ok) ? await diagnosed() : before;
+    : (withoutApi(checks, before) ?? (await runChecks(context, checks, {}, cluster)));
+  const { causes } = wait && (before.causes.length > 0 || !checked.ok) ? await diagnosed(new StackView(stack)) : before;
   const report = diagnosedReport(checked, causes);
   if (!planned) return report;
   const hasLogs = !causes.some(

@@ -7,6 +7,7 @@ import type { ExitCode } from '../../run/exit';
 import { FirstValues } from '../../show/firstValues';
 import { projectFrom } from './options';
 import type { PlanCommandOptions } from './plan';
+import { StackView } from '../../engine/view';
 
 /** Milliseconds for which the preview leaves the processor to the comparison. An unreachable node must not delay the plan. */
 const HEAD_START = 2000;
@@ -30,7 +31,7 @@ async function showEdits(flags: PlanCommandOptions, first: FirstValues): Promise
   const project = projectFrom(flags);
   const stack = readableStack(project);
   await previewRollbacks(project, stack, () => undefined);
-  const { nodes, edits, values } = await stackStatus(stack);
+  const { nodes, edits, values } = await stackStatus(new StackView(stack));
   const names = flags.replace ?? flags.nodes;
   const isAsked = ({ node }: { node: string }): boolean =>
     (names?.includes(node) ?? true) &&

@@ -24,6 +24,7 @@ import { textTable } from '../../show/table';
 import { editLines, rollLine, unreadText } from '../../plan/drift/differenceText';
 import { causeLines, warningLines } from '../../show/findings';
 import { causeJson, differencesJson, leaseJson } from '../../show/json';
+import { StackView } from '../../engine/view';
 
 /** The fields of the JSON that do not come from the comparison. */
 type OfCommand = 'backup' | 'pause' | 'situation' | 'causes' | 'waiting';
@@ -63,8 +64,9 @@ export async function statusCommand(options: CommonOptions & ExitCodeFlag): Prom
 export async function readStackStatus(
   stack: ReadableStack,
 ): Promise<{ situation: SituationFinding | undefined; status: StackStatus | undefined }> {
-  const situation = await readSituation(stack);
-  return { situation, status: situation && !situation.answers ? undefined : await stackStatus(stack) };
+  const view = new StackView(stack);
+  const situation = await readSituation(view);
+  return { situation, status: situation && !situation.answers ? undefined : await stackStatus(view) };
 }
 
 /** The nodes of the stack file, for a cluster that cannot be asked. */

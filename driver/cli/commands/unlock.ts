@@ -13,6 +13,7 @@ import { stackConfig } from '../../stack/stackFile';
 import { readSituation, situationText } from '../situation/read';
 import { projectFrom, type CommonOptions } from './options';
 import { leaseText } from './status';
+import { StackView } from '../../engine/view';
 
 export interface UnlockCommandOptions extends CommonOptions {
   owner?: string;
@@ -73,7 +74,7 @@ async function checkRemoteLock(lock: StackLock, options: UnlockCommandOptions): 
 /** Only shown: the next run takes over the lease of a run that has ended. */
 async function rolloutText(stack: Stack): Promise<string> {
   try {
-    const situation = await readSituation(stack);
+    const situation = await readSituation(new StackView(stack));
     if (situation) return situationText(situation);
     const config = await stackConfig(stack);
     const kubernetes = await connectKubernetes(stack, config);

@@ -47,6 +47,7 @@ import { promptAboutLosses } from '../../features/firstBuild/losses';
 import { mayLoseData, usersLosses, type UsersLoss } from '../../engine/state/usersResources';
 import { usersLossActions, usersLossLines } from '../../show/usersResources';
 import { clusterPorts } from '../../engine/access/ports';
+import { StackView } from '../../engine/view';
 
 export interface UpCommandOptions extends RunOptions, PolicyOptions {
   /** Start with an empty etcd, although a snapshot or data disks of an earlier cluster exist. */
@@ -200,7 +201,7 @@ async function reportResult(
 ): Promise<string> {
   const { withoutNetwork, installsGitOps, skipped } = seen;
   // The update has succeeded, whatever this read finds.
-  const situation = await readSituation(stack).catch(() => undefined);
+  const situation = await readSituation(new StackView(stack)).catch(() => undefined);
   for (const { name } of plan.nodes.filter(
     ({ differences }) => differencesOfKind(differences, 'larger disk').length > 0,
   ))

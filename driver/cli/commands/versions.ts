@@ -1,7 +1,6 @@
 import { runningImages } from '@prox-ops/operations/node/runningImages';
-import { clusterState } from '@prox-ops/operations/node/status';
+import { nodeState } from '@prox-ops/operations/node/status';
 import { installedExtensions } from '@prox-ops/operations/preflight/rules/versions/installed';
-import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';
 import { variantExtensions } from '../../../config/nodes/variants';
 import { planCluster } from '../../../config/plan';
@@ -15,16 +14,16 @@ import { isOfVersion, type StackStatus, stackStatus } from '../../plan/stackStat
 import { factoryList } from '../../plan/rules/unknownReleases';
 import { warningLines } from '../../show/findings';
 import { sayResult } from '../../../tools/print';
-import { clusterAccess } from '../../engine/access/access';
 import { ExitCode } from '../../run/exit';
 import { heldNodes } from '../../../config/releases/held';
 import { heldLines } from '../../plan/heldNodes';
 import { hasOwnPins, knownPins } from '../../stack/pins';
 import { openStack } from '../../engine/project/project';
-import { readStackFile, stackConfig } from '../../stack/stackFile';
+import { readStackFile } from '../../stack/stackFile';
 import { compareVersions, labelOf, type InstalledVersions, type VersionRow, type Versions } from '../../stack/versions';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
+import { StackView } from '../../engine/view';
 
 /** `prox-ops versions`: shows pinned, configured and running versions, and possible upgrades. Changes nothing. */
 export async function versionsCommand(
@@ -33,11 +32,11 @@ export async function versionsCommand(
   const pins = knownPins();
   const project = projectFrom(options);
   const config = await readStackFile(project.stackFile);
-  const stack = options.offline === true ? undefined : await openStack(project);
+  const view = options.offline === true ? undefined : new StackView(await openStack(project));
   const [installed, status, releases = []] = await Promise.all([
-    stack && installedVersions(stack),
-    stack && stackStatus(stack),
-    stack && factoryList(config.talos.imageFactory, 'versions'),
+    view && installedVersions(view),
+    view && stackStatus(view),
+    view && factoryList(config.talos.imageFactory, 'versions'),
   ]);
   const compared = compareVersions(pins, config, planCluster(config).nodes, installed, hasOwnPins(project.directory));
   const differences = [...compared.differences, ...heldLines(heldNodes(config))];
@@ -47,16 +46,15 @@ export async function versionsCommand(
   return options.check === true && versions.differences.length > 0 ? ExitCode.blocked : ExitCode.ok;
 }
 
-export async function installedVersions(stack: Stack): Promise<InstalledVersions> {
-  const config = await stackConfig(stack);
-  const access = await clusterAccess(stack, config);
+export async function installedVersions(view: StackView): Promise<InstalledVersions> {
+  const [config, cluster] = [await view.config(), await view.cluster()];
   const addresses = Object.fromEntries(planCluster(config).nodes.map(({ name, address }) => [name, address]));
-  const [{ nodes }, extensions, images] = await Promise.all([
-    clusterState(access, config.rollout),
-    installedExtensions(access, addresses),
-    runningImages(access),
+  const [nodes, extensions, images] = await Promise.all([
+    cluster.nodes(),
+    installedExtensions(cluster.session.talos, addresses),
+    runningImages(cluster),
   ]);
-  return { nodes, extensions, images };
+  return { nodes: nodes.map(nodeState), extensions, images };
 }
 
 /** The possible upgrades with the method that the planner would choose, and with the newest of the factory's `releases`. */

@@ -7,6 +7,7 @@ import { secrets } from '../../run/secretFilter';
 import { type CommonOptions, projectFrom } from '../commands/options';
 import { nextText, readSituation, recordedSituation, situationText } from './read';
 import { dependsOnSituation, REACTIONS } from './table';
+import { StackView } from '../../engine/view';
 
 /** The command must not run in the situation of the cluster. */
 export class Refused extends CommandError {}
@@ -26,7 +27,8 @@ export async function checkSituation(
 ): Promise<void> {
   const row = REACTIONS[command];
   if (!row || !dependsOnSituation(command, options)) return;
-  const reading = row.fromState ? recordedSituation(stack) : readSituation(stack, row.unreachable !== undefined);
+  const view = new StackView(stack);
+  const reading = row.fromState ? recordedSituation(view) : readSituation(view, row.unreachable !== undefined);
   const situation = await reading.catch((error: unknown) => {
     // The command would wait for that bucket once more. It meets every other problem, too, and reports it in its own words.
     if (error instanceof UnresponsiveBucket) throw error;

@@ -7,19 +7,19 @@ import { command, commandAfter } from '@prox-ops/operations/runtime/findings/way
 import { named, capitalized } from '@prox-ops/operations/runtime/words';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { connectCluster, proxmoxToken, savedEtcd } from '../../engine/access/access';
+import { proxmoxToken, savedEtcd } from '../../engine/access/access';
 import type { ReadableStack } from '../../engine/state/directRead';
 import { clusterPorts } from '../../engine/access/ports';
-import { readState, type StackState } from '../../engine/state/state';
+import type { StackState } from '../../engine/state/state';
 import { SECRETS_TYPE } from '../../engine/state/stateEntries';
 import { RecordFile } from '../../features/rebuild/record';
 import { namesInProgress } from '../../rollout/common/namesInProgress';
-import { stackConfig } from '../../stack/stackFile';
 import { type Diagnosed, firstCause } from '@prox-ops/operations/diagnosis/cause';
 import { restoredText } from '@prox-ops/operations/diagnosis/quorum';
-import { apiTrouble } from '@prox-ops/operations/diagnosis/readFacts';
-import { causesOfUpgrade, diagnoseCluster } from '../../plan/drift/compareNow';
+import { causesOfUpgrade } from '../../plan/drift/compareNow';
 import { causeLines } from '../../show/findings';
+import type { StackView } from '../../engine/view';
+import { diagnoseCluster } from '../../plan/drift/compare';
 
 export type SituationKind = 'not built' | 'destroyed' | 'off' | 'unreachable' | 'host drained' | 'half rolled';
 
@@ -49,6 +49,8 @@ export function wayAfterDestroy(): WayOut {
   return command('build it again, empty unless you add --snapshot FILE', 'rebuild');
 }
 
+/** In a power cut, the key of sops may be out of reach. */
+const WITHOUT_SOPS = { runsSops: false };
 /** Milliseconds for a request to Proxmox. They are few, because after a power cut someone waits for the answer. */
 const PATIENCE = 5_000;
 
@@ -58,17 +60,15 @@ const PATIENCE = 5_000;
  * @returns undefined if the cluster runs, also while another run is at work in it.
  * @throws CommandError if the stack file, the state or the credentials cannot be read.
  */
-export async function readSituation(stack: ReadableStack, explains = true): Promise<SituationFinding | undefined> {
-  const [config, state] = await readStack(stack);
+export async function readSituation(view: StackView, explains = true): Promise<SituationFinding | undefined> {
+  const { stack } = view;
+  const { config, state } = await view.configAndState(WITHOUT_SOPS);
   if (!state.isBuilt()) return withoutCluster(stack, config, state);
-  const { apiServers, kubernetes } = await connectCluster(stack, config);
+  const cluster = await view.cluster();
   const { controlPlanes, first } = planCluster(config);
-  const trouble = await apiTrouble(
-    apiServers,
-    controlPlanes.map(({ address }) => address),
-  );
+  const trouble = await cluster.apiTrouble(controlPlanes.map(({ address }) => address));
   if (trouble === undefined) {
-    const lease = await readLeaseRecord(kubernetes, config.rollout.leaseNamespace);
+    const lease = await cluster.once(readLeaseRecord, cluster.session.kubernetes, config.rollout.leaseNamespace);
     const { clock, deps } = clusterPorts(stack);
     const isAtWork = isHeld(lease, clock.now(), (holder) => deps.processes.gone(holder));
     if (lease?.host !== undefined) return drainedHost(lease.host, lease);
@@ -84,12 +84,13 @@ export async function readSituation(stack: ReadableStack, explains = true): Prom
   // The only control plane is off, or has no etcd, until its replacement is finished.
   const isReplaced = savedEtcd(stack, config) !== undefined || state.halfReplacedNodes().includes(first.name);
   if (controlPlanes.length === 1 && isReplaced && trouble.status === undefined) return halfRolled([first.name]);
-  return withoutApi(stack, config, trouble, explains);
+  return withoutApi(view, config, trouble, explains);
 }
 
 /** `readSituation` from the state alone, without a request to the cluster or to Proxmox. */
-export async function recordedSituation(stack: ReadableStack): Promise<SituationFinding | undefined> {
-  const [config, state] = await readStack(stack);
+export async function recordedSituation(view: StackView): Promise<SituationFinding | undefined> {
+  const { stack } = view;
+  const { config, state } = await view.configAndState(WITHOUT_SOPS);
   return state.isBuilt() ? halfRolled(state.halfReplacedNodes()) : withoutCluster(stack, config, state);
 }
 
@@ -101,11 +102,6 @@ export function situationText(found: SituationFinding, running?: string): string
 
 export function nextText({ next, causes = [] }: SituationFinding): string {
   return next?.text ?? causeLines(causes).join('\n');
-}
-
-/** In a power cut, the key of sops may be out of reach. */
-function readStack(stack: ReadableStack): Promise<[StackConfig, StackState]> {
-  return Promise.all([stackConfig(stack, { runsSops: false }), readState(stack)]);
 }
 
 function withoutCluster(stack: ReadableStack, { cluster, nodes }: StackConfig, state: StackState): SituationFinding {
@@ -141,13 +137,14 @@ function halfRolled(nodes: string[]): SituationFinding | undefined {
 }
 
 async function withoutApi(
-  stack: ReadableStack,
+  view: StackView,
   config: StackConfig,
   trouble: UnreadFact,
   explains: boolean,
 ): Promise<SituationFinding> {
   const subject = `the cluster ${config.cluster.name}`;
   const cause = `${subject} ${trouble.status === undefined ? 'does not answer' : 'refuses the credentials'}`;
+  const { stack } = view;
   const client = clusterPorts(stack).proxmox(config.proxmox.endpoint, await proxmoxToken(stack), PATIENCE);
   const proxmox = await tryRead(() => client.site());
   const { controlPlanes } = planCluster(config);
@@ -155,7 +152,7 @@ async function withoutApi(
     valueOf(proxmox)?.guests.some((one) => one.vmid === vmId && !one.running),
   );
   if (!explains && !mayBeOff) return situation('unreachable', cause);
-  const { causes, facts } = await diagnoseCluster(stack, 'causes', { kubernetes: trouble, proxmox });
+  const { causes, facts } = await diagnoseCluster(view, 'causes', { kubernetes: trouble, proxmox });
   const isOff = controlPlanes.every(({ name }) => firstCause(causes, name)?.cause.kind === 'vm stopped');
   if (!isOff) return { ...situation('unreachable', cause), causes };
   const off = situation('off', `${subject} is off`, command('start it', 'start'));

@@ -20,6 +20,7 @@ import { callingScript } from '../../run/script';
 import type { RunSession } from '../../run/session';
 import { isUndelivered } from '../../show/notify/notifier';
 import { readStackFile } from '../../stack/stackFile';
+import { StackView } from '../../engine/view';
 
 /** The options of the command that an unattended run needs. */
 interface UnattendedOptions {
@@ -161,7 +162,9 @@ export class UnattendedRun {
   private async waiting(): Promise<{ text: string | undefined } | undefined> {
     const { project, config } = this;
     if (!config || (this.window && !(await missedWindow(project, config.rollout.windows)))) return undefined;
-    return { text: await waitingText(project, config, (await stackStatus(readableStack(project))).edits) };
+    return {
+      text: await waitingText(project, config, (await stackStatus(new StackView(readableStack(project)))).edits),
+    };
   }
 
   /** Follows the run. Once that has an event log, it sends its own ending. */

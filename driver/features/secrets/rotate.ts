@@ -22,6 +22,7 @@ import { TOKEN_KEY, type TokenChange } from './proxmoxToken';
 import { clientCredentialsIn } from '../../engine/repairs/credentials';
 import { compareNow } from '../../plan/drift/compareNow';
 import { unreadText } from '../../plan/drift/differenceText';
+import { StackView } from '../../engine/view';
 
 export interface Rotation {
   stack: Stack;
@@ -102,7 +103,7 @@ export async function rotateClientCredentials(
 
 /** With new credentials, the provider sends each machine its whole configuration. @throws Blocked if one would lose a change. */
 export async function refuseLostConfiguration(stack: Stack): Promise<void> {
-  const { manualChanges, sides, unread } = await compareNow(stack, 'manual changes');
+  const { manualChanges, sides, unread } = await compareNow(new StackView(stack), 'manual changes');
   const unreachable = unread.filter((name) => sides.get(name)?.live.configuration === undefined);
   if (unreachable.length > 0)
     throw new Blocked(`The rotation stopped. ${unreadText(unreachable)} Try again when it answers.`);

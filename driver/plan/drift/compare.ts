@@ -13,6 +13,7 @@ import {
   isPaused,
   type NodeFacts,
   kubernetesNodeOf,
+  type Lists,
 } from '@prox-ops/operations/diagnosis/facts';
 import { hasOtherAddress } from '@prox-ops/operations/diagnosis/otherAddress';
 import { type NodeState, nodeState } from '@prox-ops/operations/node/status';
@@ -22,7 +23,6 @@ import { secrets } from '../../run/secretFilter';
 import { keepsAdoptedConfiguration } from '../../../config/migrations/adopted';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { planCluster } from '../../../config/plan';
-import type { ReadableStack } from '../../engine/state/directRead';
 import { nestedSecrets } from '../../engine/access/stackSecrets';
 import { HEALTH_GATE_TYPE } from '../../engine/state/state';
 import { compareImage, readImage } from '../machines/image';
@@ -43,7 +43,9 @@ import { editedValues } from './values';
 import { ownerIn } from '../../engine/state/owner';
 import { newerReleases, unknownVms } from '../../engine/repairs/staleState';
 import { proxmoxOf, talosIn } from '../../engine/access/clients';
-import { readingOnce } from '../readOnce';
+import type { StackView } from '../../engine/view';
+import { clusterPorts } from '../../engine/access/ports';
+import { CommandError } from '../../run/exit';
 
 /** How the stack file, the state and the machines differ. Every command that says so takes it from here. */
 export interface Comparison {
@@ -77,12 +79,24 @@ export type Depth = 'all' | 'manual changes' | 'causes';
 
 type Joined = Omit<Sides, 'live' | 'isOut'>;
 
-/** Changes nothing, and needs neither a preview nor the Kubernetes API. */
-export async function compareCluster(
-  stack: ReadableStack,
-  known: StackAndState,
-  what: Depth,
+/**
+ * Changes nothing, and needs no preview. It takes seconds, whatever is down.
+ * @param lists what the caller has waited for. @throws CommandError without the stack file, the state or the credentials.
+ */
+export async function diagnoseCluster(
+  view: StackView,
+  what: Depth = 'causes',
+  lists: Partial<Lists> = {},
 ): Promise<Comparison & WithValues> {
+  const { stack } = view;
+  const [known] = await Promise.all([
+    // In a power cut, the key of sops may be out of reach.
+    view.configAndState({ runsSops: what !== 'causes' }),
+    // Without it, Proxmox and Kubernetes can still be asked.
+    clusterPorts(stack)
+      .provideTalosctl()
+      .catch(onError([CommandError], () => undefined)),
+  ]);
   const { config, state } = known;
   const talos = talosIn(stack, state);
   const plaintexts = what === 'causes' ? new Map<string, string>() : await nestedSecrets(stack);
@@ -94,7 +108,7 @@ export async function compareCluster(
   };
   const joined = joinedNodes(known);
   const [{ all, read, ofHosts, proxmoxTrouble }] = await Promise.all([
-    readSides(stack, known, joined, what),
+    readSides(view, { ...known, lists }, joined, what),
     what === 'all' && fewAtOnce(joined, render),
   ]);
   const found = await fewAtOnce(all, async (sides): Promise<Pick<Comparison, 'edits' | 'manualChanges'>> => {
@@ -183,17 +197,22 @@ function joinedNodes({ config, state }: StackAndState): Joined[] {
 
 type Reading = { read: DiagnosisFacts; all: Sides[]; ofHosts: ManualChange[] } & Pick<Comparison, 'proxmoxTrouble'>;
 
-async function readSides(stack: ReadableStack, known: StackAndState, joined: Joined[], what: Depth): Promise<Reading> {
+async function readSides(
+  view: StackView,
+  known: StackAndState & { lists: Partial<Lists> },
+  joined: Joined[],
+  what: Depth,
+): Promise<Reading> {
   const { config, state } = known;
-  const proxmox = await proxmoxOf(stack, config);
+  const proxmox = await proxmoxOf(view.stack, config);
   const [read, listed] = await Promise.all([
-    readClusterFacts(stack, known),
+    readClusterFacts(view, known, known.lists),
     hasProxmox(config) ? proxmox.list().catch(onError([ProxmoxError], ({ message }) => message)) : [],
   ]);
   const [rows, proxmoxTrouble] = typeof listed === 'string' ? [undefined, listed] : [listed, undefined];
   const site = valueOf(read.proxmox);
   const readers = {
-    talos: readingOnce(talosIn(stack, state), known.configurations),
+    talos: await view.machines(),
     proxmox,
     retries: what === 'manual changes',
     site,

@@ -5,9 +5,8 @@ import { type NodePlan, planCluster } from '../../../config/plan';
 import { type Mapping, valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { networkContains, parseNetwork } from '../../../config/values/ip';
-import { connectCluster, savedEtcd, settingsOfSteps } from '../../engine/access/access';
+import { savedEtcd, settingsOfSteps } from '../../engine/access/access';
 import { appliedVm } from '../../engine/vms/appliedVm';
-import type { ReadableStack } from '../../engine/state/directRead';
 import { expiredOn } from '../../engine/access/expiry';
 import { ownCaCertificates } from '../../engine/state/owner';
 import { clusterPorts } from '../../engine/access/ports';
@@ -16,22 +15,20 @@ import { appliedConfiguration } from '../machines/compare';
 import { mappingsInList } from '../machines/documents';
 import { planPorts } from '../ports';
 import { readInstallations } from './installations';
-import type { ReadConfigurations } from '../readOnce';
-import { ClusterView } from '@prox-ops/operations/cluster/view';
+import type { StackView } from '../../engine/view';
 
 export interface StackAndState {
   config: StackConfig;
   state: StackState;
-  /** What the caller has read already. */
-  lists?: Partial<Lists>;
-  configurations?: ReadConfigurations;
 }
 
 /** The facts about the nodes of the state. @throws CommandError without the cluster's credentials. */
 export async function readClusterFacts(
-  stack: ReadableStack,
-  { config, state, lists }: StackAndState,
+  view: StackView,
+  { config, state }: StackAndState,
+  lists: Partial<Lists>,
 ): Promise<DiagnosisFacts> {
+  const { stack } = view;
   const isBetweenVms = planCluster(config).controlPlanes.length === 1 && savedEtcd(stack, config) !== undefined;
   const members = membersOf(config, state, isBetweenVms);
   const installations = async (read: Lists): Promise<Map<string, string>> => {
@@ -55,7 +52,7 @@ export async function readClusterFacts(
     caCertificates: ownCaCertificates(state),
     etcdQuota: etcdQuotaOf(state, members),
   };
-  return readFacts(new ClusterView(await connectCluster(stack, config), []), expected, lists);
+  return readFacts(await view.cluster(), expected, lists);
 }
 
 /** @param isBetweenVms the etcd of the only control plane is saved for its next VM, so `roll` can finish that node. */

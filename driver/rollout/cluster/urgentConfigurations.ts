@@ -9,12 +9,13 @@ import type { ResourceChange } from '../../engine/pulumi/changes';
 import { UpdateError } from '../../engine/pulumi/engine';
 import { CONFIGURATION_TYPE } from '../../engine/state/state';
 import { clusterPorts } from '../../engine/access/ports';
-import { diagnoseCluster } from '../../plan/drift/compareNow';
+import { diagnoseCluster } from '../../plan/drift/compare';
 import type { RollPlan } from '../../plan/rollPlan';
 import type { RolloutContext } from '../../plan/rolloutContext';
 import { isActive, leaseIn } from '../common/lease';
 import { applyUpdate, withPermissions, type RollOptions } from '../common/update';
 import { permissionsUpTo } from '../../plan/permissions';
+import { StackView } from '../../engine/view';
 
 /**
  * Finds and logs new machine configurations of nodes that are not healthy or in progress. They may fix what blocks other
@@ -104,7 +105,7 @@ function comeUp({ stack, log, signal }: RollOptions, names: string[], seconds: n
     timeout: seconds * 1000,
     every: 10_000,
     look: async () => {
-      const { facts, causes } = await diagnoseCluster(stack);
+      const { facts, causes } = await diagnoseCluster(new StackView(stack));
       const down = causes.find(({ cause }) => cause.isDown && names.includes(cause.node ?? ''));
       if (down) return { waiting: `waiting for ${down.node} to finish its boot` };
       return 'value' in facts.kubernetes ? { done: true } : { waiting: 'waiting for the Kubernetes API' };

@@ -3,20 +3,20 @@ import { causeFindings, type Command } from '@prox-ops/operations/diagnosis/gate
 import { onError } from '@prox-ops/operations/runtime/errors';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import type { ReadableStack } from '../../engine/state/directRead';
-import { readState } from '../../engine/state/state';
-import type { Comparison } from '../../plan/drift/compare';
-import { diagnoseCluster } from '../../plan/drift/compareNow';
+import { type Comparison, diagnoseCluster } from '../../plan/drift/compare';
 import { CommandError } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
 import { preflightEvent } from '../../run/publishedFindings';
 import { refusalText } from '../../show/findings';
 import { stackConfig } from '../../stack/stackFile';
 import { refuse } from './blockers';
+import { StackView } from '../../engine/view';
 
 /** Undefined without a cluster or its credentials. The command reports that itself, or rescues the cluster anyway. */
 export async function diagnoseIfPossible(stack: ReadableStack): Promise<Comparison | undefined> {
+  const view = new StackView(stack);
   const read = async (): Promise<Comparison | undefined> =>
-    (await readState(stack)).isBuilt() ? diagnoseCluster(stack) : undefined;
+    (await view.state()).isBuilt() ? diagnoseCluster(view) : undefined;
   return read().catch(onError([CommandError], () => undefined));
 }
 

@@ -9,6 +9,7 @@ import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
 import { waitingFor } from '../../run/activity';
 import { messageOf } from '../../run/exit';
 import type { NodeUpdateOptions } from '../common/update';
+import { StackView } from '../../engine/view';
 
 /**
  * Asks the machines at the end of a run, because an update can succeed without an effect. A machine that does not answer is
@@ -22,9 +23,9 @@ export async function whyNotDone(
   if (nodes.length === 0) return undefined;
   const unchecked = (why: string): undefined =>
     void log.notice('cluster', `${why} To check that the changes are in effect: ${proxOps('status')}`);
-  const found = await waitingFor('Checking that the changes are in effect', () => compareNow(stack, 'all')).catch(
-    (error: unknown) => unchecked(`The nodes could not be compared with the stack file (${messageOf(error)}).`),
-  );
+  const found = await waitingFor('Checking that the changes are in effect', () =>
+    compareNow(new StackView(stack), 'all'),
+  ).catch((error: unknown) => unchecked(`The nodes could not be compared with the stack file (${messageOf(error)}).`));
   if (!found) return undefined;
   const unread = found.unread.filter((name) => nodes.some((node) => node.name === name));
   if (unread.length > 0) unchecked(unreadText(unread));

@@ -1,4 +1,3 @@
-import type { ApiServers } from '../clients/apiServers.js';
 import { fewAtOnce } from '../clients/askNodes.js';
 import { holds, talosAddress } from '../clients/kubernetesObjects.js';
 import { isUuidOf, otherMachineAt } from '../clients/ownMachine.js';
@@ -12,7 +11,7 @@ import { type CaCertificates, differingCas, readCaCertificates } from '../cluste
 import { isBroken } from '../cluster/nodes.js';
 import { isUnreachable } from '../cluster/unreachableNodes.js';
 import { readLeaseRecord } from '../lease/leaseRecord.js';
-import { tryRead, type Read, type UnreadFact, unknownOf, valueOf } from '../runtime/read.js';
+import { tryRead, type Read, unknownOf, valueOf } from '../runtime/read.js';
 import { type LossSettings, readBrokenCopies } from './brokenCopies.js';
 import {
   type DiagnosisFacts,
@@ -175,17 +174,6 @@ export async function listNodes(view: ClusterView, leaseNamespace: string): Prom
     view.nodes(),
   ]);
   return { kubernetes: { value }, lease };
-}
-
-/** Undefined if an API server is ready. The other requests of the client would retry for 40 seconds. */
-export async function apiTrouble(apiServers: ApiServers, controlPlanes: string[]): Promise<UnreadFact | undefined> {
-  const trouble = await apiServers.notReady();
-  if (trouble === undefined) return undefined;
-  const [isRefused, ...each] = await Promise.all([
-    apiServers.refuses?.(),
-    ...controlPlanes.map((address) => apiServers.notReady(address)),
-  ]);
-  return each.includes(undefined) ? undefined : { trouble, ...(isRefused === true && { status: 401 }) };
 }
 
 const RESETS: Record<string, VmFacts['wasReset']> = { qmrestore: 'restore', qmrollback: 'rollback' };

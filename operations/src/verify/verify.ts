@@ -1,4 +1,4 @@
-import type { Check, CheckContext } from '../cluster/check.js';
+import type { Check, CheckRound } from '../cluster/check.js';
 import { etcdCheck } from '../cluster/etcdCheck.js';
 import { kubernetesNodesCheck } from '../cluster/nodes.js';
 import { CHECKS, type HealthReport, runChecks } from '../checks/runner.js';
@@ -55,6 +55,6 @@ export function clusterChecks(expected: ExpectedCluster, talos: MachineReader, c
 }
 
 /** Runs all checks once. Changes nothing and never throws. */
-export function runVerification(ctx: CheckContext, checks: Check[]): Promise<HealthReport> {
-  return runChecks({ ...ctx, settings: { ...ctx.settings, healthCheckTimeout: TIMEOUT } }, checks);
+export function runVerification(ctx: CheckRound, checks: Check[]): Promise<HealthReport> {
+  return runChecks({ ...ctx, settings: { ...ctx.settings, healthCheckTimeout: TIMEOUT } }, checks, {}, ctx.view);
 }

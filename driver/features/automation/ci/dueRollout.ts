@@ -1,7 +1,6 @@
 import { z } from 'zod';
 import { readableStack, type Project } from '../../../engine/project/project';
 import { StackNote } from '../../../engine/state/stackNote';
-import { readState } from '../../../engine/state/state';
 import { differenceText } from '../../../plan/drift/differenceText';
 import { stackStatus, type StackStatus } from '../../../plan/stackStatus';
 import { namesInProgress } from '../../../rollout/methods/nodesInProgress';
@@ -13,6 +12,7 @@ import { markdownBlock } from '../../../show/markdown';
 import { reportWaiting } from '../unattended';
 import { startsWithoutWindow, waitingText } from '../waiting';
 import { addSummary } from './job';
+import { StackView } from '../../../engine/view';
 
 const shape = z.object({
   /** The reason of a rollout that has not finished. */
@@ -51,12 +51,12 @@ export async function rollIfDue(
 }
 
 async function reasonIn(project: Project): Promise<string | undefined> {
-  const stack = readableStack(project);
-  const [config, state] = await Promise.all([readStackFile(project.stackFile), readState(stack)]);
+  const view = new StackView(readableStack(project));
+  const [config, state] = await Promise.all([readStackFile(project.stackFile), view.state()]);
   // The rollout can finish a control plane whose API is down.
   const [halfReplaced] = state.halfReplacedNodes();
   if (halfReplaced !== undefined) return `${halfReplaced} is out of service`;
-  const status = await stackStatus(stack);
+  const status = await stackStatus(view);
   const reason = reasonToRoll(status);
   if (reason !== undefined) return reason;
   const waiting = await waitingText(project, config, status.edits);

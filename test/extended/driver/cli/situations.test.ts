@@ -15,6 +15,7 @@ import { product } from '../../../simulation/product';
 import type { RollRequest } from '../../../simulation/request';
 import { Scenario } from '../../../simulation/scenario';
 import { REPOSITORY } from '../../../support/stack-files';
+import { StackView } from '../../../../driver/engine/view';
 
 /** Compiled, because it loads each command with `import()`. */
 const { buildProgram } = product('build/driver/cli/program');
@@ -110,7 +111,7 @@ class Found {
   }
 
   async text(): Promise<string | undefined> {
-    const situation = await this.site.world.clock.run(readSituation(this.stack.asStack()), HOUR);
+    const situation = await this.site.world.clock.run(readSituation(new StackView(this.stack.asStack())), HOUR);
     return situation && situationText(situation);
   }
 
@@ -240,7 +241,7 @@ describe('every command in every situation of the cluster', () => {
 
   it('does not let up end as if an unreachable cluster ran', async () => {
     const found = await ARRANGE.unreachable();
-    const situation = await found.site.world.clock.run(readSituation(found.stack.asStack()), HOUR);
+    const situation = await found.site.world.clock.run(readSituation(new StackView(found.stack.asStack())), HOUR);
     const unchanged = 'Nothing had to be changed in the cluster simulated.';
     const text = (of: typeof situation) => upText('simulated', { isNew: false, hasChanged: false }, of);
     assert.deepEqual([text(undefined), text(situation)], [unchanged, `${unchanged} ${TEXTS.unreachable}`]);

@@ -1,9 +1,7 @@
-import { connect } from '../../../clients/session.js';
 import type { Extension } from '../../../clients/talosOutput.js';
-import type { ClusterAccess } from '../../../runtime/contract/contract.js';
-import { realClock } from '../../../runtime/time/clock.js';
 import { reportedSchematic } from '../../../node/runningRelease.js';
 import { askNodes } from '../../../clients/askNodes.js';
+import type { Talos } from '../../../clients/talos.js';
 
 /** The installed schematic of each node by name, or the error if it could not be read. */
 export type Schematics = Record<string, { id: string } | { trouble: string; hasNone?: true }>;
@@ -21,10 +19,9 @@ export function schematicIn(extensions: Extension[]): Schematics[string] {
  * @param addresses Talos API addresses by node name.
  */
 export async function installedExtensions(
-  access: ClusterAccess,
+  talos: Pick<Talos, 'extensions'>,
   addresses: Record<string, string>,
 ): Promise<Extensions> {
-  const { talos } = await connect(access, realClock);
   const nodes = Object.entries(addresses).map(([name, address]) => ({ name, address }));
   const answers = await askNodes(nodes, ({ address }) => talos.extensions(address));
   return Object.fromEntries(

@@ -1,4 +1,4 @@
-import { ExitCode } from '../run/exit';
+import { ExitCode } from '../run/exitCode';
 import type { Finding, RunRecord } from '../run/results';
 
 /** A command has failed, was blocked, or has stopped before its end. The message says why, and what to do. */

@@ -1,7 +1,7 @@
 /** What `import ... from 'prox-ops/driver'` gives. See docs/script.md. */
 export { ClusterStack } from './clusterStack';
 export { ProxOpsError } from './error';
-export { ExitCode } from '../run/exit';
-export type * from './options';
-export type * from '../run/results';
+export { ExitCode } from '../run/exitCode';
+export * from './options';
+export * from '../run/results';
 export type { StackFile, StackFileNode } from '../../config/stackFileType';

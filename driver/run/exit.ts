@@ -4,23 +4,9 @@ import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { Environment } from '@prox-ops/operations/runtime/contract/runContext';
 import { ended } from '@prox-ops/operations/runtime/words';
+import { ExitCode } from './exitCode';
 
-export { messageOf };
-
-/** Scripts depend on these numbers. */
-export const ExitCode = {
-  ok: 0,
-  error: 1,
-  blocked: 2,
-  restored: 3,
-  outOfService: 4,
-  held: 5,
-  handedOver: 6,
-  pending: 7,
-  interrupted: 130,
-} as const;
-
-export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
+export { ExitCode, messageOf };
 
 /** What `--help` and docs/commands.md say about them. */
 export const EXIT_CODES: Record<ExitCode, string> = {

@@ -1,13 +1,11 @@
-import type { PublishedFinding as Finding, WayOut } from '@prox-ops/operations/runtime/findings/finding';
+import type { Finding, RunEvent, WayOut } from './publicTypes';
 
 /*
  * What the commands print with --json, as `prox-ops/driver` exports it. The compiler checks each command against its type.
  * They are written out, because the types of the internal objects would make a user's compiler read those of every client.
  */
 
-export type { LoggedEvent as RunEvent } from './events';
-
-export type { Finding };
+export type { Finding, RunEvent };
 
 /** A change of one node. A node can have several, such as for Talos and for Kubernetes. */
 export interface NodeUpdate {

@@ -36,8 +36,8 @@ function commandLines(command: Command, path: string): string[] {
 function compiledTypes(): ts.Program {
   const options = { strict: true, lib: ['lib.es2023.d.ts'], module: ts.ModuleKind.Node16, types: [] };
   const host = ts.createCompilerHost(options);
-  // The types of Pulumi and Kubernetes take seconds to read. Those of events are inferred by zod.
-  host.fileExists = (file) => !/node_modules\/(?!@prox-ops|zod\/)/.test(file) && ts.sys.fileExists(file);
+  // The types of Pulumi and Kubernetes take seconds to read.
+  host.fileExists = (file) => !/node_modules\//.test(file) && ts.sys.fileExists(file);
   return ts.createProgram(Object.values(ENTRY_POINTS), options, host);
 }
 

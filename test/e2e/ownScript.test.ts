@@ -80,7 +80,7 @@ describe('a script in a project that has prox-ops from Git', () => {
   it("compiles the manual's examples with strict, as CommonJS and as ESM", async () => {
     const examples = join(engine.project, 'node_modules/prox-ops/docs/examples');
     const files = readdirSync(examples)
-      .filter((name) => name.endsWith('.ts'))
+      .filter((name) => /(?<!\.test)\.ts$/.test(name))
       .flatMap((name) =>
         ['.cts', '.mts'].map((ending) => {
           copyFileSync(join(examples, name), join(engine.project, name.replace('.ts', ending)));
@@ -91,16 +91,7 @@ describe('a script in a project that has prox-ops from Git', () => {
     const flags = ['--strict', '--target', 'es2020', '--module', 'nodenext', '--outDir', 'out'];
     const { code, output } = await engine.runWith({}, 'node_modules/.bin/tsc', ...flags, ...files);
     assert.equal(code, 0, output);
-    const older = [
-      '--strict',
-      '--target',
-      'es2020',
-      '--module',
-      'commonjs',
-      '--esModuleInterop',
-      '--noEmit',
-      'stagingFirst.cts',
-    ];
+    const older = ['--strict', '--target', 'es2020', '--module', 'commonjs', '--noEmit', 'stagingFirst.cts'];
     assert.equal((await engine.runWith({}, 'node_modules/.bin/tsc', ...older)).output, '');
     const usage = await engine.runWith({}, process.execPath, 'out/stagingFirst.cjs');
     assert.match(usage.output, /^Arguments: /);

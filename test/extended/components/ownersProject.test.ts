@@ -119,7 +119,7 @@ describe("prox-ops in the owner's project", function () {
 
     for (const [name, compilerOptions] of Object.entries({ old: OLD, new: NEW }))
       it(`has plain types, which pass the settings of Pulumi's ${name} template`, () => {
-        write('index.ts', "export * from 'prox-ops';");
+        write('index.ts', "export * from 'prox-ops';\nexport * from 'prox-ops/driver';");
         const { errors, files } = check(5, { compilerOptions, files: ['index.ts'] });
         assert.deepEqual(errors, []);
         assert.deepEqual(

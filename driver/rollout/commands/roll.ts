@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { blocks } from '@prox-ops/operations/diagnosis/gates';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { parseKustomizations } from '../../../config/values/kustomizations';
@@ -134,7 +135,7 @@ async function readPlanning(options: Request): Promise<Planning> {
     cluster: context,
     requested,
   } = await previewAsRoll(stack, replace, options.runId, async (forced, acceptUsedIds) =>
-    isKnown && forced.length === 0
+    isKnown && isDeepStrictEqual(forced, known.replace ?? [])
       ? known.plan
       : planRoll(stack, { ...contextOf(options), acceptUsedIds }, policyPacks, forced),
   );
@@ -241,10 +242,17 @@ async function chooseMethods(planning: Planning): Ending {
 }
 
 /** VMs whose creation was interrupted are part of what the user confirms. A new plan follows their removal. */
-async function removeInterruptedVms({ options, plan, report, interruptedVms }: Planning): Ending {
+async function removeInterruptedVms(planning: Planning): Ending {
+  const { options, plan, report, interruptedVms, previewed } = planning;
   if (interruptedVms.length === 0) return undefined;
   const removed = interruptedVms.map(({ vm }) => vmText(vm));
   if (!(await options.confirm({ ...plan, removed }, report))) return stoppedBy(notConfirmed(), options.log);
+  // If the state never had these VMs, their removal does not change the preview, and the node need not wait for another one.
+  const digest = await updateDigest({
+    ...options,
+    planDigest: planning.digest,
+    policyPacks: options.policyPacks ?? [],
+  });
   await reconcile(options);
   options.log.noteChange();
   const isConfirmed = (next: RollPlan): boolean =>
@@ -253,7 +261,7 @@ async function removeInterruptedVms({ options, plan, report, interruptedVms }: P
     lossesBeyond(usersLosses(lastChangesOf(next)), usersLosses(lastChangesOf(plan))).length === 0;
   const confirmIfMore: Request['confirm'] = async (next, nextReport) =>
     isConfirmed(next) || options.confirm(next, nextReport);
-  return { ...options, confirm: confirmIfMore };
+  return { ...options, confirm: confirmIfMore, previewed: { plan: previewed, digest, replace: options.replace } };
 }
 
 async function endIfDone({ options, context, plan, interruptedVms }: Planning): Ending {

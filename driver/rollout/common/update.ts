@@ -68,8 +68,8 @@ export interface NodeUpdateOptions extends Consents {
 export type NodeQuestion = (node: PlannedNode, position: { index: number; of: number }) => Promise<string | undefined>;
 
 export interface RollOptions extends NodeUpdateOptions, PlanOptions {
-  /** The preview that `up` has just made, and the `updateDigest` of what it has read. */
-  previewed?: { plan: RollPlan; digest: string } | undefined;
+  /** A preview that was just made, the `updateDigest` of what it has read, and the nodes that it was told to replace. */
+  previewed?: { plan: RollPlan; digest: string; replace?: string[] | undefined } | undefined;
   /** Replace these nodes even if they are up to date. */
   replace?: string[];
   /** Flux Kustomizations to suspend, instead of those in the stack file. */

@@ -105,6 +105,18 @@ describe('a node that is down', () => {
     assert.deepEqual(runs.slice(0, 2), ['preview', 'prox-ops roll: w2']);
   });
 
+  it('waits for one preview after a kill while its VM is cloned', async () => {
+    const site = await Scenario.start(
+      { nodes: ['w1'] },
+      { step: 'create VM w1', request: 2, fault: { kind: 'kill', who: 'both' } },
+    );
+    await site.expect('killed', site.roll());
+    runs = [];
+    await site.expect(0, site.roll());
+    assert.match(site.story, /removed VM/);
+    assert.deepEqual(runs.slice(0, 2), ['preview', 'prox-ops roll: w1'], site.story);
+  });
+
   it('is finished by the same update after Ctrl-C', async () => {
     const site = await Scenario.start(
       { nodes: ['w1'] },

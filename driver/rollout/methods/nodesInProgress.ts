@@ -1,6 +1,6 @@
 import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import { returnToService, type Ending, type ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
-import { decideRecovery, type RecoveryFacts } from '@prox-ops/operations/procedure/recovery';
+import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
 import { undoOf } from '@prox-ops/operations/methods/settings/revert';
 import { named } from '@prox-ops/operations/runtime/words';
 import { StepError } from '@prox-ops/operations/runtime/errors';
@@ -70,7 +70,7 @@ export async function resumeNodesInProgress(
   ];
 }
 
-/** Gives the recovery table the facts about a node, and does what it decides. @returns the changes that must come first. */
+/** Returns a node to service first, unless the run continues its change or must finish it. @returns the changes that must come first. */
 async function resumeNode(run: NodeUpdateOptions, found: NodeStage, nodes: PlannedNode[]): Promise<PlannedNode[]> {
   const { stack, log } = run;
   const { name } = found;
@@ -78,30 +78,34 @@ async function resumeNode(run: NodeUpdateOptions, found: NodeStage, nodes: Plann
   const changes = nodes.filter((one) => one.name === name);
   const change = changes.find((one) => !changesSettings(one));
   const method = new Restorable(run, name);
-  const { isFirst, ...plan } = await planResume(run, method, found, change, nodes[0]);
-  const facts: RecoveryFacts = { ...(await method.inspect()), cause: 'resume', ...plan };
-  const { action } = decideRecovery(name, facts);
-  if (action === 'restore') {
-    const why = plan.hasOldConfiguration ? ' with an old machine configuration' : '';
-    log.reconciled(`${name} was left in progress${why}: returning it to service`);
-    try {
-      // Fails at once if its machine is off.
-      if (!isBeingReplaced(found)) await runningNode(stack, name);
-      await method.restore();
-    } catch (error) {
-      if (decideRecovery(name, { ...facts, restoreFailed: true }).action === 'hold')
-        throw await unfinished(run, [stillOut(name, messageOf(error)), noOther()]);
-      log.progress(messageOf(error), name);
-    }
+  const untilChange = change ? changes.slice(0, changes.indexOf(change) + 1) : [];
+  const plan = await planResume(run, method, found, change, nodes[0]);
+  if (plan === 'continue') return untilChange;
+  if (decideRecovery(name, { ...(await method.inspect()), cause: 'resume' }).action !== 'restore') return untilChange;
+
+  const why = plan === 'correct configuration' ? ' with an old machine configuration' : '';
+  log.reconciled(`${name} was left in progress${why}: returning it to service`);
+  try {
+    // Fails at once if its machine is off.
+    if (!isBeingReplaced(found)) await runningNode(stack, name);
+    await method.restore();
+  } catch (error) {
+    // A second node must not leave while this one is down.
+    if (plan !== 'other change') throw await unfinished(run, [stillOut(name, messageOf(error)), noOther()]);
+    log.progress(messageOf(error), name);
   }
-  return change && (action === 'finish' || isFirst) ? changes.slice(0, changes.indexOf(change) + 1) : [];
+  return plan === 'other change' || plan === 'start over' ? untilChange : [];
 }
 
-/** What a run does next with a node that it has found out of service. */
-interface ResumePlan extends Pick<RecoveryFacts, 'next' | 'hasOldConfiguration'> {
-  /** Its change comes first also if the node is restored before that. */
-  isFirst?: true;
-}
+/**
+ * What a run does with a node that it finds out of service. In all cases but the first, the node returns to service first.
+ * - continue: it is removed, or its interrupted change is the next one. It would only be drained again.
+ * - correct configuration: with the one that it has, the cluster may never be healthy enough to continue.
+ * - other change: that comes first, also if the node cannot return, because a new VM may repair it.
+ * - start over: its interrupted change comes first, and begins anew.
+ * - only return: its change comes later, or never.
+ */
+type ResumePlan = 'continue' | 'correct configuration' | 'other change' | 'start over' | 'only return';
 
 /** Also starts a VM that the node keeps. @param change that of the node in this run. @param first that of any node. */
 async function planResume(
@@ -112,22 +116,21 @@ async function planResume(
   first: PlannedNode | undefined,
 ): Promise<ResumePlan> {
   const { name, stage } = found;
-  if (!(name in (await stackConfig(run.stack)).nodes)) return { next: 'removal' };
+  if (!(name in (await stackConfig(run.stack)).nodes)) return 'continue';
 
   if (isBeingReplaced(found)) {
     // A replacement continues only if the run begins with it.
-    if (name !== first?.name) return {};
+    if (name !== first?.name) return 'only return';
     const mayWait = change?.action === 'replace' && !AFTER_LAST_CHECK.includes(stage);
-    return { next: 'same change', hasOldConfiguration: mayWait && (await method.hasOldConfiguration(found)) };
+    return mayWait && (await method.hasOldConfiguration(found)) ? 'correct configuration' : 'continue';
   }
 
   // Only the lease has the node, so it was changed in place. If it now gets a new VM, the old one may be off on purpose.
-  if (change && change.action !== 'upgrade' && change.action !== 'kubernetes')
-    return { next: 'other change', isFirst: true };
+  if (change && change.action !== 'upgrade' && change.action !== 'kubernetes') return 'other change';
   if (!isOtherRunActive(run, await tryReadLease(run.stack)))
     await method.startKeptVm().catch(failAs([StepError], ExitCode.outOfService, (why) => stillOut(name, why)));
-  if (!change) return {};
-  return (await method.needsOwnDefault(change)) ? { isFirst: true } : { next: 'same change' };
+  if (!change) return 'only return';
+  return (await method.needsOwnDefault(change)) ? 'start over' : 'continue';
 }
 
 /** From its last check until its next VM is Ready, a node cannot serve as it is. */

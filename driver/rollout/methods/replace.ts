@@ -90,18 +90,12 @@ export class Replacement extends Restorable {
   }
 
   private async leaveSteps(due: LifecycleStep[]): Promise<void> {
-    const { stack } = this.options;
-    const steps = await this.steps();
+    const { state, planned, inputs } = await nodeInputs(this.options.stack, this.name);
+    const steps = this.stepsWith(inputs);
     // For a disk that the VM owns, only the update decides whether it is handed over, so these steps do not count on it.
     const fate = recordedCustody(steps.inputs.node) === 'held' ? plannedFate(this.node) : undefined;
-    if (fate === 'follows') {
-      const state = await readState(stack);
-      await provideMissingHolders(steps, state, (await nodeInputs(stack, this.name, state)).planned);
-    }
-    await steps.leave(due, {
-      wantsNewVm: this.node.forced !== undefined,
-      ...(fate && { plannedFate: fate }),
-    });
+    if (fate === 'follows') await provideMissingHolders(steps, state, planned);
+    await steps.leave(due, { wantsNewVm: this.node.forced !== undefined, ...(fate && { plannedFate: fate }) });
   }
 
   change(): Promise<void> {
@@ -113,8 +107,7 @@ export class Replacement extends Restorable {
     const { signal, log } = this.options;
     const controller = new AbortController();
     const stop = (): void => {
-      if (members.some((one) => !one.hasNoOldVm() && !one.tracker.begun.includes('delete VM')))
-        return controller.abort();
+      if (members.some((one) => one.mayKeepVm())) return controller.abort();
       for (const { name } of members)
         log.progress(`${STOPPED} This node is finished first. Its machine is changed already.`, name);
     };
@@ -157,7 +150,7 @@ export class Replacement extends Restorable {
     return this.inspectState().catch(async (error: unknown) => {
       const { before, tracker } = this;
       const isHeld = error instanceof CommandError && error.exitCode === ExitCode.held;
-      if (!before || isHeld || this.hasNoOldVm() || tracker.begun.includes('delete VM')) throw error;
+      if (!before || isHeld || !this.mayKeepVm()) throw error;
       return { ...(await this.withOldVm(before.found)), failed: tracker.failed };
     });
   }
@@ -183,16 +176,20 @@ export class Replacement extends Restorable {
   }
 
   private async discard(): Promise<void> {
-    const { config, planned } = await nodeInputs(this.options.stack, this.name);
+    const { config, planned, inputs } = await nodeInputs(this.options.stack, this.name);
     const needs = vmNeedsOf(config, planned);
-    await (
-      await this.steps()
-    ).withoutLease('roll back', (step) => discardNewVm({ ...step, ctx: { ...step.ctx, needs } }));
+    await this.stepsWith(inputs).withoutLease('roll back', (step) =>
+      discardNewVm({ ...step, ctx: { ...step.ctx, needs } }),
+    );
   }
 
   private async repeatLeave(options: NodeUpdateOptions): Promise<void> {
     const { node, tracker } = this;
     if (replacesVm(node) && !this.hasNoOldVm()) await repeatLeftSteps(options, node, tracker);
+  }
+
+  private mayKeepVm(): boolean {
+    return !this.hasNoOldVm() && !this.tracker.begun.includes('delete VM');
   }
 
   private hasNoOldVm(): boolean {

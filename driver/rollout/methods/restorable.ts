@@ -146,16 +146,17 @@ export class Restorable implements ChangeMethod {
     return { machine: 'old', onlyForwards: talos && (await noWayBack(this.options.stack, this.name, talos, 'finish')) };
   }
 
+  protected stepsWith(inputs: StepInputs): NodeSteps {
+    return new NodeSteps(inputs, stepOptions(this.options, this.name, this.tracker));
+  }
+
   protected async steps(): Promise<NodeSteps> {
-    const { options, name, tracker } = this;
-    return new NodeSteps((await nodeInputs(options.stack, name)).inputs, stepOptions(options, name, tracker));
+    return this.stepsWith((await nodeInputs(this.options.stack, this.name)).inputs);
   }
 
   /** For the VM that the state has. The stack file may describe the next one. */
   protected async stepsFromState(state: StackState, node: NodeTarget): Promise<NodeSteps> {
-    const { options, name, tracker } = this;
-    const inputs = withControlPlanes(await inputsFromState(options.stack, state, node), state.members());
-    return new NodeSteps(inputs, stepOptions(options, name, tracker));
+    return this.stepsWith(withControlPlanes(await inputsFromState(this.options.stack, state, node), state.members()));
   }
 
   /**
@@ -201,10 +202,9 @@ export class Restorable implements ChangeMethod {
 
   /** Without its entry in the stack file, no installer is known for it. */
   private async restoreRemoved(inputs: StepInputs): Promise<void> {
-    const { options, name, tracker } = this;
-    const steps = new NodeSteps(inputs, stepOptions(options, name, tracker));
+    const steps = this.stepsWith(inputs);
     if (await steps.withoutLease('upgrade', hasPendingInstallation))
-      throw removedError(name, 'its next boot may start another Talos, and it was removed from the stack file');
+      throw removedError(this.name, 'its next boot may start another Talos, and it was removed from the stack file');
     await steps.undoDrain();
   }
 

@@ -35,12 +35,6 @@ export interface RecoveryFacts extends ChangeProgress {
    * - resume, abort: that command has found the node as it is.
    */
   cause: 'failure' | 'stop' | 'resume' | 'abort';
-  /** What the run that resumes does next with the node: it continues the interrupted change, begins another, or removes it. */
-  next?: 'same change' | 'other change' | 'removal' | undefined;
-  /** The stack file has another machine configuration by now. The old one may be why the cluster is not healthy. */
-  hasOldConfiguration?: boolean;
-  /** The run that resumes has tried to restore it. */
-  restoreFailed?: boolean;
   /** See `ChangeMethod`. */
   isReversible?: boolean | undefined;
 }
@@ -62,53 +56,31 @@ export function notRolledBack(why: string): string {
   return `The node was not rolled back, and the rollout lease is still held for it. ${why}`;
 }
 
-/** A row of the table: if its condition holds, this is the decision. */
-type Row = [applies: boolean | undefined, action: RecoveryDecision['action'], reason?: string | undefined];
-
-/** What happens to a node whose change did not simply succeed. The first row that applies decides. */
+/** What happens to a node whose change did not simply succeed. The first case that applies decides. */
 export function decideRecovery(node: string, facts: RecoveryFacts): RecoveryDecision {
-  const table = [...oldMachineRows(facts), ...forwardRows(node, facts)];
-  const [, action = 'roll back', reason] = table.find(([applies]) => applies) ?? [];
-  return { action, reason };
-}
+  const { cause, machine, failed, onlyForwards, isReversible } = facts;
+  // Its first check has refused, so there is nothing to undo.
+  if (machine === 'untouched') return { action: 'refuse' };
+  // New settings have failed. Restoring reverts them, however far the change has come.
+  if (isReversible) return { action: 'restore' };
+  // The usual case: a drain has timed out, and the old machine still runs.
+  if (machine === 'old' && onlyForwards === undefined) return { action: 'restore' };
 
-/** Can the node return to service as it was, and should it? */
-function oldMachineRows(facts: RecoveryFacts): Row[] {
-  const { machine, next, hasOldConfiguration, restoreFailed, isReversible, onlyForwards } = facts;
-  return [
-    // Its first check has refused, so there is nothing to undo.
-    [machine === 'untouched', 'refuse'],
-    // A killed run has drained it, and this run would drain it again. If the user has corrected its configuration since,
-    // it is restored first: with the old one, the cluster may never be healthy enough to continue.
-    [next === 'removal' || (next === 'same change' && !hasOldConfiguration), 'finish'],
-    // Its machine does not come back, and the user has planned something else for it, such as a new VM. That may repair it.
-    [restoreFailed && next === 'other change', 'finish'],
-    // Nothing in the plan would repair it, and a second node must not leave while it is down.
-    [restoreFailed, 'hold'],
-    // New settings have failed. Restoring reverts them, however far the change has come.
-    [isReversible, 'restore'],
-    // The usual case: a drain has timed out, and the old machine still runs.
-    [machine === 'old' && onlyForwards === undefined, 'restore'],
-  ];
-}
-
-/** The node cannot return as it was. Should its change continue? */
-function forwardRows(node: string, { cause, machine, failed, onlyForwards }: RecoveryFacts): Row[] {
   const noRestore = `${node} cannot return to service. ${onlyForwards ?? 'Its VM was deleted.'}\nTo finish its replacement, run ${proxOps('roll')}`;
-  return [
-    // `abort` only undoes. It must not create the VM that the user wanted to prevent.
-    [cause === 'abort', 'hold', noRestore],
-    // A failed shutdown starts no machine: the power may end at any moment.
-    [cause === 'failure' && machine === 'off', 'hold'],
-    // Ctrl-C, a killed run or another node has interrupted it. Nothing is wrong with this one, and stopping would leave it down.
-    [cause !== 'failure' || failed === undefined, 'finish', onlyForwards ?? 'Its machine is changed already.'],
-    // A step of this node has failed before its machine was changed. To continue would skip that step's guard.
-    [machine === 'old', 'hold', noRestore],
-    // The deletion has failed, but the VM is gone: someone else has deleted it. The next VM can be created.
-    [failed === 'delete VM' && machine === 'changed', 'finish'],
-    // Proxmox has not deleted its VM, so the new release has never run.
-    [machine === 'deleting', 'hold'],
-  ];
+  // `abort` only undoes. It must not create the VM that the user wanted to prevent.
+  if (cause === 'abort') return { action: 'hold', reason: noRestore };
+  // A failed shutdown starts no machine: the power may end at any moment.
+  if (cause === 'failure' && machine === 'off') return { action: 'hold' };
+  // Ctrl-C, a killed run or another node has interrupted it. Nothing is wrong with this one, and stopping would leave it down.
+  if (cause !== 'failure' || failed === undefined)
+    return { action: 'finish', reason: onlyForwards ?? 'Its machine is changed already.' };
+
+  // A step of this node has failed before its machine was changed. To continue would skip that step's guard.
+  if (machine === 'old') return { action: 'hold', reason: noRestore };
+  // Proxmox has not deleted its VM, so the new release has never run.
+  if (machine === 'deleting') return { action: 'hold' };
+  // If the deletion has failed, but the VM is gone, someone else has deleted it. The next VM can be created.
+  return { action: failed === 'delete VM' ? 'finish' : 'roll back' };
 }
 
 /** @param othersOut other nodes of its batch stay out of service. @returns undefined if the failed node is rolled back. */

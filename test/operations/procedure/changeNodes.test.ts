@@ -7,12 +7,7 @@ import {
   type ChangeMethod,
   type Run,
 } from '../../../operations/src/procedure/changeNodes';
-import {
-  decideRecovery,
-  type RecoveryDecision,
-  type RecoveryFacts,
-  type ChangeProgress,
-} from '../../../operations/src/procedure/recovery';
+import type { ChangeProgress } from '../../../operations/src/procedure/recovery';
 
 type Call = 'leave' | 'change' | 'join' | 'restore';
 
@@ -162,19 +157,6 @@ describe('the procedure for a batch of nodes', () => {
     );
     assert.deepEqual(calls.slice(4), ['join a', 'record', 'a changed', 'join b', 'b unfinished']);
   });
-
-  const RESUMED: [string, Partial<RecoveryFacts>, RecoveryDecision['action']][] = [
-    ['finishes a node whose change the run continues', { next: 'same change' }, 'finish'],
-    ['first restores one with an old configuration', { next: 'same change', hasOldConfiguration: true }, 'restore'],
-    ['does not restore a node that is removed', { next: 'removal' }, 'finish'],
-    ['restores a node before another change', { next: 'other change' }, 'restore'],
-    ['tries that change if the restore fails', { next: 'other change', restoreFailed: true }, 'finish'],
-    ['holds any other node that cannot be restored', { restoreFailed: true }, 'hold'],
-  ];
-  for (const [title, facts, action] of RESUMED)
-    it(`${title}, when it resumes`, () => {
-      assert.equal(decideRecovery('a', { cause: 'resume', machine: 'old', ...facts }).action, action);
-    });
 
   it('holds a node whose state cannot be read', async () => {
     const unknown = { ...method('a', UNHEALTHY, 'change'), inspect: () => Promise.reject(new Error('no answer')) };

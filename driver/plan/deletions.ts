@@ -138,11 +138,16 @@ export function deletionFindings(deletions: Deletion[], interruptedVms: Interrup
         message: `${vm.node?.name} has joined the cluster after its run had ended: ${ended(holds?.because ?? '')}`,
         next: person('Its VM is not deleted as half built. The next run records the join, and then plans again.'),
       });
+    const refusal = deletionRefusal(vm, verdict, consentTo(deletion));
+    // An unused template goes last, and must not keep the nodes of a dead host from getting another one.
+    if (refusal && whose.is === 'unanswered' && vm.kind === 'template') {
+      const message = `A run that updates the whole stack will fail at its end. ${refusal.message}`;
+      return warning('vm-not-deletable', { ...about, message, next: person(capitalized(refusal.remedy)) });
+    }
     // A host that is offline has its own finding, and the guard refuses what is still unanswered by then.
     if (whose.is === 'unanswered' && atMost !== 'unknown' && atMost !== 'member') return [];
     // The next run lets the state forget that template. The comparison of a joined node has its own finding.
     if (whose.is === 'foreign' && (!vm.node || atMost === 'data')) return [];
-    const refusal = deletionRefusal(vm, verdict, consentTo(deletion));
     if (refusal)
       return blocker('vm-not-deletable', {
         ...about,

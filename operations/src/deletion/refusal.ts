@@ -5,6 +5,7 @@ import { proxOps } from '../runtime/findings/remedy.js';
 import { ended } from '../runtime/words.js';
 import { checkDeletion, type VmWithConfig, type DeletionVerdict, type Witnesses } from './check.js';
 import { type DoomedVm, vmText } from './doomed.js';
+import { DEAD_HOST } from '../runtime/findings/runbooks.js';
 import { guestPath, readGuestStatus } from '../clients/proxmox/reads.js';
 import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
 
@@ -20,7 +21,7 @@ export function deletionRefusal(
   if (whose.is === 'unanswered')
     return {
       message: kept('Proxmox does not show whose it is', whose.because),
-      remedy: 'try again when Proxmox answers',
+      remedy: `try again when Proxmox answers. If the host of that VM never returns: ${DEAD_HOST}`,
     };
   if (whose.is === 'foreign')
     return {

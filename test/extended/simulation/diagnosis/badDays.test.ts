@@ -95,14 +95,14 @@ describe('the holder of a data disk on a host that stays off', function () {
     for (const vmId of [101, 111]) site.vms.find(vmId)!.host = 'frey';
     await assertRuns(day, 'start');
     day.edit({ 'nodes.c1.host': 'frey', 'nodes.w1.host': 'frey' });
-    await assertRuns(day, 'roll');
+    assert.match(await assertRuns(day, 'roll', 1), /will fail at its end\. VM 9000 .*never returns/s);
     return day;
   }
 
   const CHANGES: Record<string, [edits: Record<string, unknown>, command: string]> = {
-    'a new VM': [{}, 'roll --replace c2 --replace w1'],
-    'a removal': [{ 'nodes.w1': undefined }, 'roll'],
-    'a move to another host': [{ 'nodes.w1.host': 'thor' }, 'roll'],
+    'a new VM': [{}, 'roll --nodes c2,w1 --replace c2 --replace w1'],
+    'a removal': [{ 'nodes.w1': undefined }, 'roll --nodes w1'],
+    'a move to another host': [{ 'nodes.w1.host': 'thor' }, 'roll --nodes w1'],
   };
   for (const [what, [edits, command]] of Object.entries(CHANGES))
     it(`blocks ${what} before the first node, until it is moved`, async () => {

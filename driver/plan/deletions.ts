@@ -29,7 +29,8 @@ import { ownerIn } from '../engine/state/owner';
 import { HEALTH_GATE_TYPE, type StackState, type StateResource, VM_TYPE } from '../engine/state/state';
 import { nodeOfResource } from '../run/urn';
 import { permissionsOf } from './permissions';
-import type { RollPlan } from './rollPlan';
+import { isOnlyDeleted, type RollPlan } from './rollPlan';
+import { isUsersChange } from '../engine/pulumi/changes';
 import { doubtText, type InterruptedCreation } from '../engine/vms/interruptedCreations';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
@@ -99,6 +100,16 @@ async function askAbout(
   return found.filter((one) => one !== undefined);
 }
 
+function isUnreachableTemplate({ vm, verdict }: Deletion): boolean {
+  return vm.kind === 'template' && verdict.whose.is === 'unanswered';
+}
+
+/** The last changes of a run. One update deletes all unused templates and images, so they stay while one is out of reach. */
+export function withoutLeftovers(remaining: RollPlan['remaining'], deletions: Deletion[]): RollPlan['remaining'] {
+  if (!deletions.some(isUnreachableTemplate)) return remaining;
+  return remaining.filter((change) => !isOnlyDeleted(change) || change.node !== undefined || isUsersChange(change));
+}
+
 /** The nodes that have joined a cluster although the state does not know it. */
 export function lateNodes(deletions: Deletion[]): NonNullable<DoomedVm['node']>[] {
   return deletions.flatMap((one) => (isLate(one) ? (one.vm.node ?? []) : []));
@@ -139,11 +150,13 @@ export function deletionFindings(deletions: Deletion[], interruptedVms: Interrup
         next: person('Its VM is not deleted as half built. The next run records the join, and then plans again.'),
       });
     const refusal = deletionRefusal(vm, verdict, consentTo(deletion));
-    // An unused template goes last, and must not keep the nodes of a dead host from getting another one.
-    if (refusal && whose.is === 'unanswered' && vm.kind === 'template') {
-      const message = `A run that updates the whole stack will fail at its end. ${refusal.message}`;
-      return warning('vm-not-deletable', { ...about, message, next: person(capitalized(refusal.remedy)) });
-    }
+    // It must not keep the nodes of a dead host from getting another one.
+    if (refusal && isUnreachableTemplate(deletion))
+      return warning('vm-not-deletable', {
+        ...about,
+        message: refusal.message,
+        next: person(capitalized(refusal.remedy)),
+      });
     // A host that is offline has its own finding, and the guard refuses what is still unanswered by then.
     if (whose.is === 'unanswered' && atMost !== 'unknown' && atMost !== 'member') return [];
     // The next run lets the state forget that template. The comparison of a joined node has its own finding.

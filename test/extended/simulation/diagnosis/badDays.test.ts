@@ -95,12 +95,12 @@ describe('the holder of a data disk on a host that stays off', function () {
     for (const vmId of [101, 111]) site.vms.find(vmId)!.host = 'frey';
     await assertRuns(day, 'start');
     day.edit({ 'nodes.c1.host': 'frey', 'nodes.w1.host': 'frey' });
-    assert.match(await assertRuns(day, 'roll', 1), /will fail at its end\. VM 9000 .*never returns/s);
+    assert.match(await assertRuns(day, 'roll'), /VM 9000 .* is not deleted.*never returns/s);
     return day;
   }
 
   const CHANGES: Record<string, [edits: Record<string, unknown>, command: string]> = {
-    'a new VM': [{}, 'roll --nodes c2,w1 --replace c2 --replace w1'],
+    'a new VM': [{}, 'roll --replace c2 --replace w1'],
     'a removal': [{ 'nodes.w1': undefined }, 'roll --nodes w1'],
     'a move to another host': [{ 'nodes.w1.host': 'thor' }, 'roll --nodes w1'],
   };
@@ -108,7 +108,7 @@ describe('the holder of a data disk on a host that stays off', function () {
     it(`blocks ${what} before the first node, until it is moved`, async () => {
       const day = await afterFailover();
       assert.match(await day.status(), /w1-data/);
-      day.edit(edits);
+      day.edit({ ...edits, 'rollout.expendableVolumes': ['default/photos'] });
       const { exitCode, begun, output } = await day.run(command);
       assert.deepEqual([exitCode, begun], [2, []], output);
       await followOnHost(day, output);

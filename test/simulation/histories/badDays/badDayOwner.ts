@@ -53,12 +53,6 @@ export class BadDayOwner extends TrappedOwner {
       for (const verb of ['stop', 'destroy']) await this.shell(['qm', verb, vmId], { text, host });
       return;
     }
-    const [, dead] = /\/nodes\/(\w+)\/.* 595 .*never returns/s.exec(ended.output) ?? [];
-    if (dead !== undefined && !ended.blockers?.length) {
-      const { byHand } = this.site.proxmox;
-      this.tell(`${dead} is removed from the Proxmox cluster`);
-      return this.site.inProxmox(() => (byHand.removeHost(dead), byHand.removeHostFolder(dead)));
-    }
     // A return to service begins no change, so only the last message shows it.
     const hasWorked = ended.begun.length > 0 || ended.output.includes('This run has only finished');
     const hasFinishedOne = ended.exitCode === BLOCKED && hasWorked && !this.site.isUnfinished();

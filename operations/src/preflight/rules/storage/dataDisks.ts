@@ -1,3 +1,4 @@
+import { machines } from '../../../clients/proxmox/guests.js';
 import { ProxmoxError } from '../../../clients/proxmox/request.js';
 import { handOverProblem, HasSnapshots } from '../../../dataDisk/handOver.js';
 import type { Api, DiskUser } from '../../../dataDisk/holder.js';
@@ -17,7 +18,7 @@ export async function dataDiskFindings(api: Api, cluster: string, changes: NodeC
   const found = changes.map(async (change): Promise<Finding[]> => {
     const { name: node, vmId, vmHost, host = '', dataSlots } = change;
     const user = { cluster, node, vmId, host: vmHost ?? host, slots: dataSlots };
-    const problem = await findProblem(api, user, change).catch((error: unknown) => unreadDisk(node, error));
+    const problem = await findProblem(api, user, change).catch((error: unknown) => unreadDisk(api, user, error));
     if (!problem) return [];
     const { message, next = '' } = problem;
     const way = problem instanceof HasSnapshots ? problem.way : person(capitalized(next));
@@ -40,9 +41,10 @@ async function findProblem(api: Api, user: DiskUser, change: NodeChange): Promis
 }
 
 /** What cannot be read now would stop the run at this node. A VM that is gone, and a token that may only read, are no such case. */
-function unreadDisk(node: string, error: unknown): PreconditionFailed | undefined {
+async function unreadDisk(api: Api, { node, vmId }: DiskUser, error: unknown): Promise<PreconditionFailed | undefined> {
   if (!(error instanceof ProxmoxError)) throw error;
-  if (error.status === 403 || error.message.includes('does not exist')) return undefined;
+  const rows = await machines(api).catch(ignoreProxmoxError);
+  if (error.status === 403 || rows?.every(({ vmid }) => vmid !== vmId)) return undefined;
   return new PreconditionFailed({
     message: `${node} keeps its VM, because Proxmox does not show whether its data disk would outlive that: ${ended(error.message)}`,
     remedy: { fix: 'bring that host or storage back' },

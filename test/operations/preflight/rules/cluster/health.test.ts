@@ -22,8 +22,8 @@ describe('preflight: existing problems', () => {
     assert.deepEqual(
       healthFindings(health).map(({ severity, code, object, found }) => [severity, code, object, found]),
       [
-        ['blocker', 'health-check-fails', 'ceph', 'Ceph rook/rook: HEALTH_ERR'],
         ['warning', 'health-check-ignored', 'pods', 'default/web: CrashLoopBackOff'],
+        ['blocker', 'health-check-fails', 'ceph', 'Ceph rook/rook: HEALTH_ERR'],
       ],
     );
     assert.deepEqual(world.kubernetes.writes, []);

@@ -15,6 +15,7 @@ import { HOOK_PROGRESS } from '@prox-ops/operations/runtime/contract/progress';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
+import { speedLimitsIn } from '@prox-ops/operations/vmOptions/vmOptions';
 import * as pulumi from '@pulumi/pulumi';
 import { awaitOutput } from './settingsGuards';
 import { finishSystemDisk } from './systemDisk';
@@ -195,9 +196,12 @@ function mappingsIn(inputs: unknown, devices: string): string[] {
   );
 }
 
-/** What the program sets for each disk, without its speed, whose changes are ignored. */
+/** What the program sets for each disk. A speed without limits is the same as none. */
 function disksIn(inputs: unknown): object[] {
-  return (withoutDefaults(field(inputs, 'disks') ?? []) as object[]).map((disk) => ({ ...disk, speed: undefined }));
+  return (withoutDefaults(field(inputs, 'disks') ?? []) as object[]).map((disk) => ({
+    ...disk,
+    speed: speedLimitsIn(disk),
+  }));
 }
 
 /** The provider would fail only after it has changed other parts of the VM. @throws Error naming the disk. */

@@ -104,11 +104,14 @@ function* mixedGpus(config: StackConfig): Generator<Problem> {
 }
 
 /** Such a node can be upgraded in place, so a cluster that exists may have it. */
-function nodesWithoutDiskImage(config: StackConfig): Problem[] {
-  return Object.keys(config.nodes).flatMap((name) => {
+export function nodesWithoutDiskImage(config: StackConfig): Problem[] {
+  const problems = Object.keys(config.nodes).flatMap((name) => {
     const noDisk = noDiskFor(config, name);
-    return noDisk ? new Problem(['nodes', name], 'a disk image', noDisk.because, noNewVm(name, noDisk)) : [];
+    return noDisk
+      ? new Problem(['nodes', name], 'a disk image', noDisk.because, (nodes) => noNewVm(nodes, noDisk))
+      : [];
   });
+  return grouped(problems);
 }
 
 /** A node does not pull a tag again that it has already. */

@@ -2,6 +2,7 @@ import { withSecretPipe } from '@prox-ops/operations/clients/secretPipes';
 import { type SiteDetails, readDetails } from '@prox-ops/operations/clients/proxmox/details';
 import { readInventory } from '@prox-ops/operations/clients/proxmox/inventory';
 import { counted, named } from '@prox-ops/operations/runtime/words';
+import { nodesWithoutDiskImage } from '../../../config/advice/advice';
 import { failuresOf } from '../../../config/failures/index';
 import { PLACEHOLDER_FOUND } from '../../../config/failures/templates';
 import type { Mapping } from '../../../config/reading/values';
@@ -24,7 +25,6 @@ import { readSecrets } from './secretsYaml';
 import { stackDocument } from './stackDocument';
 import { checkSystemDisk } from './systemDisk';
 import { tryOut, type Trial } from './trial';
-import { noteMissingDiskImages } from './withoutDiskImage';
 import { readMetal } from './metal';
 import { realClients } from '../../engine/access/ports';
 
@@ -160,9 +160,9 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
   // The nodes run each text of the patches already, so a placeholder there is no mistake of the stack file.
   const failures = failuresOf(described.config, options.project.directory, undefined, {}, () => true);
   const shown = failures.filter(({ certain, found }) => certain !== 'never' || found === PLACEHOLDER_FOUND);
-  for (const { path, expected, found, message } of shown) findings.differs(path, found, expected, message, message);
+  for (const { path, expected, found, message } of [...shown, ...nodesWithoutDiskImage(described.config)])
+    findings.differs(path, found, expected, message, message);
   noteRewritten(described.rewritten, findings);
-  noteMissingDiskImages(described.config, findings);
   return { nodes, pairs, composed, kubeconfig, secrets, ...described };
 }
 

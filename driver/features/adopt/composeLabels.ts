@@ -1,10 +1,10 @@
-import { isDeepStrictEqual } from 'node:util';
 import { REGION, ZONE } from '@prox-ops/operations/clients/topology';
 import { variablesOf } from '../../../config/machines/variables';
 import { mapping, type Mapping } from '../../../config/reading/values';
 import { asText } from './liveCluster';
 import { inSharedSpelling } from './nodeValues';
 import { withoutEmptyValues } from './properties';
+import { isIn } from './sharing';
 
 type Node = [name: string, keys: Mapping];
 type Label = [key: string, value: unknown];
@@ -23,10 +23,9 @@ export function withDerivedLabels(nodes: Node[]): { region: string | undefined; 
   // No key can give a label to only the VMs of a role. Without a key, it becomes a patch of their variant.
   const ofWorkers = (isMetal: boolean): Label[][] =>
     labels.filter((_, index) => nodes[index]?.[1]['role'] === 'worker' && isMetal === 'metal' in nodes[index][1]);
-  const isIn = (label: Label, all: Label[][]): boolean =>
-    all.every((list) => list.some((one) => isDeepStrictEqual(one, label)));
+  const allHave = (label: Label, isMetal: boolean): boolean => ofWorkers(isMetal).every((own) => isIn(own, label));
   const isPatched = (label: Label, { variant }: Mapping): boolean =>
-    variant === 'vm-worker' && isIn(label, ofWorkers(false)) && !isIn(label, ofWorkers(true));
+    variant === 'vm-worker' && allHave(label, false) && !allHave(label, true);
   const labelled = ([name, node]: Node, index: number): Node => [
     name,
     withoutEmptyValues({

@@ -1,5 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { listOf, mapping, type Mapping } from '../../../config/reading/values';
+import { difference } from 'es-toolkit/array/difference';
+import { mapValues } from 'es-toolkit/object/mapValues';
+import { pickBy } from 'es-toolkit/object/pickBy';
+import { isMapping, listOf, mapping, type Mapping } from '../../../config/reading/values';
+import { unusualValues } from './composeNodes';
 import { labelFitsWorker } from './forWorkers';
 import { withoutEmptyValues, mostCommon } from './properties';
 import { needsDevice } from './sharing';
@@ -9,44 +13,37 @@ type Node = [name: string, keys: Mapping];
 /** A node can override these, so its role gets the most common value. Each has its default here. */
 const VALUES = { bios: 'seabios', onBoot: true };
 /** A node cannot revert these, so its role gets only what all its nodes have. */
-const WHOLE = ['variant', 'pool'];
-const BY_ENTRY = ['startup', 'cloudInit', 'labels', 'taints'];
+const OF_VMS = ['variant', 'pool', 'startup', 'cloudInit', 'tags'];
+const OF_ANY_MACHINE = ['labels', 'taints'];
 
 /** A role gets what all its nodes have, except what needs a device, like the variant of nodes with one. */
 export function withSharedKeys(roles: Record<string, Mapping>, nodes: Node[]): { roles: Mapping; nodes: Mapping } {
-  const shared = Object.fromEntries(Object.keys(roles).map((role) => [role, sharedBy(role, nodes)]));
+  const shared = mapValues(roles, (_, role) => sharedBy(role, nodes));
   return {
-    roles: Object.fromEntries(Object.entries(roles).map(([role, own]) => [role, { ...own, ...shared[role] }])),
+    roles: mapValues(roles, (own, role) => ({ ...own, ...shared[role] })),
     nodes: Object.fromEntries(nodes.map(([name, node]) => [name, without(node, shared[String(node['role'])] ?? {})])),
   };
 }
 
 function sharedBy(role: string, all: Node[]): Mapping {
-  const own = all.filter(([, node]) => node['role'] === role);
-  const vms = own.filter(([, { metal }]) => !metal);
+  const own = all.map(([, node]) => node).filter((node) => node['role'] === role);
+  const vms = own.filter(({ metal }) => !metal);
   if (vms.length === 0) return role === 'worker' ? forFirstWorker(all, own.length > 0) : {};
-  const isEverywhere = (nodes: Node[], has: (node: Mapping) => boolean): boolean =>
-    nodes.every(([, node]) => has(node));
-  const [[, first]] = vms as [Node];
-  const values = Object.entries(VALUES).map(([key, usual]) => {
-    const value = mostCommon(vms.map(([, node]) => node[key] ?? usual));
-    return [key, value === usual ? undefined : value];
-  });
-  const whole = WHOLE.filter((key) => isEverywhere(vms, (node) => node[key] === first[key]))
-    .filter((key) => key !== 'variant' || (first['pci'] ?? first['unmanaged']) === undefined)
-    .map((key) => [key, first[key]]);
-  const entries = BY_ENTRY.map((key) => {
-    // A node without a VM gets these from its role, too.
-    const nodes = key === 'labels' || key === 'taints' ? own : vms;
-    const isShared = ([entry, value]: [string, unknown]): boolean =>
-      entry !== 'networks' && isEverywhere(nodes, (node) => isDeepStrictEqual(mapping(node[key])[entry], value));
-    return [
-      key,
-      Object.fromEntries(Object.entries(mapping(first[key])).filter((one) => isShared(one) && !needsDevice(one))),
-    ];
-  });
-  const tags = listOf(first['tags']).filter((tag) => isEverywhere(vms, (node) => listOf(node['tags']).includes(tag)));
-  return withoutEmptyValues({ ...(Object.fromEntries([...whole, ...values, ...entries]) as Mapping), tags });
+  const values = mapValues(VALUES, (usual, key) => mostCommon(vms.map((node) => node[key] ?? usual)));
+  const shared = (keys: string[], nodes: Mapping[]): Mapping =>
+    Object.fromEntries(keys.map((key) => [key, inAll(nodes.map((node) => node[key]))]));
+  const ofVms = shared(OF_VMS, vms);
+  if (vms.some(({ pci, unmanaged }) => pci ?? unmanaged)) delete ofVms['variant'];
+  return withoutEmptyValues({ ...ofVms, ...unusualValues(values, VALUES), ...shared(OF_ANY_MACHINE, own) });
+}
+
+/** The items of lists or the entries of mappings that all have, or else their one value. A new node has no further network. */
+function inAll([first, ...others]: unknown[]): unknown {
+  if (Array.isArray(first)) return first.filter((item) => others.every((other) => listOf(other).includes(item)));
+  if (!isMapping(first)) return others.every((other) => other === first) ? first : undefined;
+  const isShared = (value: unknown, key: string): boolean =>
+    others.every((other) => isDeepStrictEqual(mapping(other)[key], value));
+  return pickBy(first, (value, key) => isShared(value, key) && key !== 'networks' && !needsDevice([key, value]));
 }
 
 /** What the control planes share, as far as it says nothing about their role. @param hasMetal workers without a VM exist. */
@@ -57,16 +54,10 @@ function forFirstWorker(all: Node[], hasMetal: boolean): Mapping {
 }
 
 function without(node: Mapping, shared: Mapping): Mapping {
-  const rest = Object.entries(shared).map(([key, value]): [string, unknown] => {
-    if (key in VALUES && node['metal'] === undefined) {
-      const own = node[key] ?? mapping(VALUES)[key];
-      return [key, own === value ? undefined : own];
-    }
-    // A node without a VM has another variant than its role.
-    if (WHOLE.includes(key)) return [key, node[key] === value ? undefined : node[key]];
-    if (key === 'tags') return [key, listOf(node[key]).filter((tag) => !listOf(value).includes(tag))];
-    const entries = Object.entries(mapping(node[key])).filter(([entry]) => !(entry in mapping(value)));
-    return [key, Object.fromEntries(entries)];
+  const rest = mapValues(shared, (value, key) => {
+    const own = node[key] ?? (node['metal'] ? undefined : mapping(VALUES)[key]);
+    if (Array.isArray(value)) return difference(listOf(own), value);
+    return isMapping(value) ? unusualValues(mapping(own), value) : own === value ? undefined : own;
   });
-  return withoutEmptyValues({ ...node, ...Object.fromEntries(rest) });
+  return withoutEmptyValues({ ...node, ...rest });
 }

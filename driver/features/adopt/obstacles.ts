@@ -1,7 +1,7 @@
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import semver from 'semver';
 import { isGoodForQuorum } from '../../../config/nodes/conditions';
-import { OLDEST_TALOS } from '../../../config/releases/versions';
+import { isSupportedKubernetes } from '../../../config/releases/versions';
 import { dnsLabel } from '../../../config/shapes/scalars';
 import { groupedBy } from '../../run/format';
 import type { LiveNode } from './liveCluster';
@@ -22,11 +22,7 @@ export function obstaclesOf(nodes: Node[]): string[] {
     ),
     !isGoodForQuorum(controlPlanes) &&
       `The cluster has ${counted(controlPlanes, 'control plane')}, but etcd needs an odd number to keep a majority. Add or remove one with talosctl first.`,
-    ...[...byRelease.keys()]
-      .filter(isTooOld)
-      .map(
-        (talos) => `prox-ops does not support Talos ${talos}. Upgrade to ${OLDEST_TALOS} or newer with talosctl first.`,
-      ),
+    ...new Set(nodes.map(unsupportedRelease)),
     byRelease.size > 2 &&
       `The nodes run Talos ${named([...byRelease.keys()])}, but a stack has at most two releases. Upgrade the oldest nodes first.`,
     ...[...byRelease.values()].flatMap(otherKubelets),
@@ -34,8 +30,10 @@ export function obstaclesOf(nodes: Node[]): string[] {
   return obstacles.filter((one) => one !== false);
 }
 
-export function isTooOld(talos: string): boolean {
-  return semver.valid(talos) !== null && semver.lt(talos, OLDEST_TALOS);
+function unsupportedRelease({ talos, kubernetes }: Node): string | false {
+  const verdict = semver.valid(talos) && semver.valid(kubernetes) && isSupportedKubernetes(talos, kubernetes);
+  if (!verdict || verdict.ok) return false;
+  return `The nodes run ${verdict.found}, but prox-ops needs ${verdict.expected}. Upgrade an older cluster with talosctl first.`;
 }
 
 function otherKubelets(nodes: Node[]): string[] {

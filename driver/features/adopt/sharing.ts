@@ -22,25 +22,23 @@ export function needsDevice(setting: unknown): boolean {
 /** A group gets what all its nodes have, also if it has one node. Only a variant gets what needs a device. */
 export function byOwner<T>(settings: Map<LiveNode, T[]>, rules: SharingRules<T>): Map<Owner, T[]> {
   const owners = new Map<Owner, T[]>();
-  const nodes = [...settings.keys()];
   for (const [node, own] of settings)
     for (const setting of own) {
-      const isIn = (list: T[] = []): boolean => list.some((one) => isDeepStrictEqual(one, setting));
-      const sharing = nodes.filter((other) => isIn(settings.get(other)) && !rules.isOwn(setting, other));
-      const owner = ownerOf(node, nodes, sharing, setting, rules);
-      if (!isIn(owners.get(owner))) owners.set(owner, [...(owners.get(owner) ?? []), setting]);
+      const owner = ownerOf(node, setting, settings, rules);
+      if (!isIn(owners.get(owner), setting)) owners.set(owner, [...(owners.get(owner) ?? []), setting]);
     }
   return owners;
 }
 
+export function isIn<T>(list: T[] | undefined, setting: T): boolean {
+  return list?.some((one) => isDeepStrictEqual(one, setting)) === true;
+}
+
 /** No node is in two groups that have the same setting, because Talos appends the lists of several patches. */
-function ownerOf<T>(
-  node: LiveNode,
-  all: LiveNode[],
-  sharing: LiveNode[],
-  setting: T,
-  { fitsWorker, variantOf }: SharingRules<T>,
-): Owner {
+function ownerOf<T>(node: LiveNode, setting: T, settings: Map<LiveNode, T[]>, rules: SharingRules<T>): Owner {
+  const { isOwn, fitsWorker, variantOf } = rules;
+  const all = [...settings.keys()];
+  const sharing = all.filter((other) => isIn(settings.get(other), setting) && !isOwn(setting, other));
   const mayReachWorker = (group: LiveNode[]): boolean =>
     fitsWorker(setting) || group.some(({ role }) => role === 'worker');
   const completeGroups = (keyOf: (one: LiveNode) => string): LiveNode[][] =>

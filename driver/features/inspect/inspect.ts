@@ -9,7 +9,7 @@ import { distinctFindings, findingsAbout, type Finding } from '@prox-ops/operati
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import semver from 'semver';
 import { isSupportedKubernetes } from '../../../config/releases/versions';
-import { isTooOld, obstaclesOf } from '../adopt/obstacles';
+import { obstaclesOf } from '../adopt/obstacles';
 import { inspectHosts, hostGaps } from './hosts';
 import { controlPlanesOf, readLiveCluster, type Clients, type Gap, type InspectedNode, type LiveCluster } from './read';
 import type { CustodyKind } from '@prox-ops/operations/runtime/contract/diskTerms';
@@ -74,13 +74,7 @@ export async function inspectCluster(clients: Clients, target: TargetReleases, c
     replacement: outlook(replacement),
     emptyDirs,
     outages: [...apiOutage(nodes), ...outages],
-    adoptionProblems: [
-      ...obstaclesOf(nodes),
-      ...unsupported(
-        nodes.filter(({ talos }) => !isTooOld(talos)),
-        {},
-      ).flatMap(({ message }) => message ?? []),
-    ],
+    adoptionProblems: obstaclesOf(nodes),
     notChecked,
   };
 }

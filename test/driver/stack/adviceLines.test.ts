@@ -77,7 +77,7 @@ describe('the advice of config check', () => {
         },
         () => ({ bios: 'ovmf' }),
       );
-    assert.match(withTalos('v1.13.9').join('\n'), /^.*also for w1, .*c1 cannot get a new VM, .*v1.14 or newer\.$/);
+    assert.match(withTalos('v1.13.9').join('\n'), /^.*: c1, w1, .* cannot get a new VM, .*v1.14 or newer\.$/);
     assert.deepEqual(withTalos('v1.14.1'), []);
   });
 

@@ -68,7 +68,7 @@ describe('prox-ops inspect', () => {
 
   it('says once that a Talos which is too old must be upgraded first', async () => {
     for (const name of NODES) node(name).status.nodeInfo.osImage = 'Talos (v1.9.1)';
-    assert.match((await inspect()).adoptionProblems.join('\n'), /^.*Talos v1.9.1. Upgrade to v1.10.0 .*first\.$/);
+    assert.match((await inspect()).adoptionProblems.join('\n'), /^.* run v1.9.1, .* from v1.10 .*talosctl first\.$/);
   });
 
   it('names what adopt would refuse', async () => {

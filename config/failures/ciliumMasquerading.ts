@@ -1,7 +1,7 @@
 import { readEntry } from '../addOns/bootstrap';
-import { listOf, valueAt, type Mapping } from '../reading/values';
+import { listOf, textsIn, valueAt, type Mapping } from '../reading/values';
 import { Problem } from '../problem';
-import { textsInList, type PatchedMachine } from './machine';
+import type { PatchedMachine } from './machine';
 
 /**
  * With BPF host routing, CoreDNS does not reach the resolver of Talos. The files only describe the first Cilium, so the
@@ -45,7 +45,7 @@ function otherPlace(
   });
   if (index >= 0) return ['bootstrap', index];
   const inline = listOf(setting('cluster.inlineManifests')).map((manifest) => valueAt(manifest, ['contents']));
-  return textsInList(inline).some(inManifest) ? placeOf('enable-bpf-masquerade') : undefined;
+  return textsIn(inline).some(inManifest) ? placeOf('enable-bpf-masquerade') : undefined;
 }
 
 /** Cilium falls back to the legacy routing while kube-proxy runs. */

@@ -2,10 +2,10 @@ import { isIP } from 'node:net';
 import { ciliumValues } from '../addOns/ciliumRelease';
 import { grouped, Problem } from '../problem';
 import { withoutDecrypted } from '../reading/sops';
-import { valueAt, type Mapping } from '../reading/values';
+import { textsIn, valueAt, type Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
 import { familyOf, hostOf, isSubnet, networksOverlap, parseNetwork, subnetCovers } from '../values/ip';
-import { patchedMachines, textsInList, type PatchedMachine } from './machine';
+import { patchedMachines, type PatchedMachine } from './machine';
 
 /** What Cilium's values must agree with. */
 interface Facts {
@@ -144,12 +144,12 @@ function capabilities(value: unknown): Disagreement | false {
 }
 
 function podSubnets({ controlPlane }: Facts, family: 4 | 6): string[] {
-  const all = textsInList(controlPlane.setting('cluster.network.podSubnets'));
+  const all = textsIn(controlPlane.setting('cluster.network.podSubnets'));
   return all.filter((subnet) => isSubnet(subnet) && familyOf(subnet) === family);
 }
 
 function subnetsIn(value: unknown): string[] {
-  return textsInList([value].flat())
+  return textsIn([value].flat())
     .flatMap((text) => text.split(' '))
     .filter(isSubnet);
 }

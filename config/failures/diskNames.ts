@@ -1,12 +1,12 @@
 import { busOf, keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { withoutDecrypted } from '../reading/sops';
-import { listOf, valueAt } from '../reading/values';
+import { listOf, textsIn, valueAt } from '../reading/values';
 import { linkSelector } from '../nodes/placement';
 import { scratchDisksOf } from '../nodes/scratchDisks';
 import { systemDiskSlot } from '../nodes/vmArguments';
 import type { NodePlan } from '../plan';
 import { Problem } from '../problem';
-import { textsInList, type PatchedMachine } from './machine';
+import type { PatchedMachine } from './machine';
 
 /** A whole name of the kernel, as a device or in the quotes of a selector. */
 const KERNEL_NAME = /(?<=^|['"])(\/dev\/|(?<=dev_path\.\w+\(['"]))([sv]d[a-z]+|nvme\d+n\d+)(?=$|['"])/;
@@ -17,7 +17,7 @@ const BY_LINK = 'Use its link in /dev/disk/by-id, which talosctl get disks -o ya
 export function disksByName({ node, documents, setting, placeOf }: PatchedMachine): Problem[] {
   const selectors = documents.map((document) => valueAt(document, ['provisioning', 'diskSelector', 'match']));
   const devices = listOf(setting('machine.disks')).map((disk) => valueAt(disk, ['device']));
-  return textsInList([...selectors, ...devices]).flatMap((text): Problem[] => {
+  return textsIn([...selectors, ...devices]).flatMap((text): Problem[] => {
     const [name, , short = ''] = KERNEL_NAME.exec(text) ?? [];
     if (name === undefined) return [];
     const found = withoutDecrypted(name);

@@ -1,8 +1,9 @@
 import { isIP } from 'node:net';
+import { textsIn } from '../reading/values';
 import { isInSubnets, isSubnet } from '../values/ip';
 import { withoutDecrypted } from '../reading/sops';
 import { Problem } from '../problem';
-import { textsInList, type PatchedMachine } from './machine';
+import type { PatchedMachine } from './machine';
 
 /** A DNS cache that runs on each node listens on such an address. */
 const LINK_LOCAL = ['169.254.0.0/16', 'fe80::/10'];
@@ -12,11 +13,11 @@ const OF_DEFAULTS = ['10.96.0.10', '10.43.0.10'];
 /** The kubelet gives pods a DNS address outside the service subnet, so it cannot be that of CoreDNS. */
 export function foreignDnsAddress({ config, setting, placeOf }: PatchedMachine): Problem[] {
   const given = [
-    textsInList([setting('machine.kubelet.extraArgs.cluster-dns')].flat()).flatMap((list) => list.split(',')),
-    textsInList(setting('machine.kubelet.extraConfig.clusterDNS')),
-    textsInList(setting('machine.kubelet.clusterDNS')),
+    textsIn([setting('machine.kubelet.extraArgs.cluster-dns')].flat()).flatMap((list) => list.split(',')),
+    textsIn(setting('machine.kubelet.extraConfig.clusterDNS')),
+    textsIn(setting('machine.kubelet.clusterDNS')),
   ].find((list) => list.length > 0);
-  const subnets = textsInList(setting('cluster.network.serviceSubnets') ?? ['10.96.0.0/12']).filter(isSubnet);
+  const subnets = textsIn(setting('cluster.network.serviceSubnets') ?? ['10.96.0.0/12']).filter(isSubnet);
   const outside = (given ?? []).filter(
     (address) => isIP(address) !== 0 && !isInSubnets([...subnets, ...LINK_LOCAL], address),
   );
@@ -45,7 +46,7 @@ export function foreignDnsAddress({ config, setting, placeOf }: PatchedMachine):
 
 /** Talos silently skips a name server that is not an IP address. */
 export function wrongNameServers({ setting, placeOf }: PatchedMachine): Problem[] {
-  const wrong = textsInList(setting('machine.network.nameservers')).filter((address) => isIP(address) === 0);
+  const wrong = textsIn(setting('machine.network.nameservers')).filter((address) => isIP(address) === 0);
   return wrong.map(
     (address) =>
       new Problem(

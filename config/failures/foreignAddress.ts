@@ -1,8 +1,8 @@
 import { linkAddressesIn } from '../machines/nics';
 import { Problem } from '../problem';
-import { mapping } from '../reading/values';
+import { mapping, textsIn } from '../reading/values';
 import { isInSubnets, isSubnet } from '../values/ip';
-import { textsInList, type PatchedMachine } from './machine';
+import type { PatchedMachine } from './machine';
 
 /** The machine chooses its own address from these subnets. */
 const SUBNETS = ['machine.kubelet.nodeIP.validSubnets', 'cluster.etcd.advertisedSubnets', 'cluster.etcd.listenSubnets'];
@@ -41,7 +41,7 @@ function claimsOf(machine: PatchedMachine): Claim[] {
   const { node, documents, setting } = machine;
   const isRead = (path: string): boolean => node.role === 'controlplane' || path.startsWith('machine.');
   const ofSubnets = SUBNETS.filter(isRead).flatMap((path): Claim[] => {
-    const subnets = textsInList(setting(path)).filter(isSubnet);
+    const subnets = textsIn(setting(path)).filter(isSubnet);
     const has = (address: string): boolean => isInSubnets(subnets, address);
     return subnets.length === 0 || machine.addresses.some(has) ? [] : [[path, has]];
   });

@@ -6,9 +6,9 @@ import {
   type RefusedOption,
 } from '@prox-ops/operations/preflight/rules/versions/kubernetesOptions';
 import { withoutDecrypted } from '../reading/sops';
-import { mapping } from '../reading/values';
+import { mapping, textsIn } from '../reading/values';
 import { Problem } from '../problem';
-import { textsInList, type PatchedMachine } from './machine';
+import type { PatchedMachine } from './machine';
 
 /** Each component, its section of the machine configuration, and the setting that turns it off. */
 const COMPONENTS: [name: string, section: string, disabled?: string][] = [
@@ -110,7 +110,7 @@ function explained({ kind, why, since, lockedTo }: RefusedOption, option: string
 export function flagsOf(section: string, { setting }: PatchedMachine): Map<string, string> {
   const args = Object.entries(mapping(setting(`${section}.extraArgs`)));
   // Kubernetes reads _ in the name of a flag as -.
-  const flags = new Map(args.map(([flag, value]) => [flag.replaceAll('_', '-'), textsInList([value].flat()).join()]));
+  const flags = new Map(args.map(([flag, value]) => [flag.replaceAll('_', '-'), textsIn([value].flat()).join()]));
   const gates = Object.entries(mapping(setting(`${section}.extraConfig.featureGates`)));
   const ofFile = gates.map(([gate, value]) => `${gate}=${String(value)}`);
   return gates.length === 0 ? flags : flags.set('feature-gates', [...ofFile, flags.get('feature-gates')].join());

@@ -6,7 +6,7 @@ import { linkAddressesIn } from '../machines/nics';
 import { patchPaths } from '../reading/expand';
 import { mergedDocuments } from '../reading/merged';
 import { planCluster, type NodePlan } from '../plan';
-import { listOf, valueAt, type Mapping } from '../reading/values';
+import { valueAt, type Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
 
 /** A node with its machine configuration after all patches. */
@@ -48,9 +48,4 @@ function addressesOf(node: NodePlan, documents: Mapping[]): string[] {
   const ofNics = node.nics.flatMap(({ address, ipv6 }) => [address ?? [], ipv6 ?? []].flat());
   const patched = linkAddressesIn(documents).map(({ address }) => address);
   return [node.address, ...ofNics.map((cidr) => cidr.replace(/\/.*/, '')), ...patched].filter((one) => isIP(one) !== 0);
-}
-
-/** The texts in a list. A secret that is still encrypted is not one. */
-export function textsInList(list: unknown): string[] {
-  return listOf(list).filter((value) => typeof value === 'string');
 }

@@ -1,11 +1,11 @@
 import { readEntry } from '../addOns/bootstrap';
 import { lacksNic, plannedNics } from '../patches/kernelArguments';
 import { withoutDecrypted } from '../reading/sops';
-import { valueAt, type Mapping } from '../reading/values';
+import { textsIn, valueAt, type Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
 import { NAME_BY_SLOT, presentNics } from '../values/nicNames';
 import { Problem } from '../problem';
-import { textsInList, type PatchedMachine } from './machine';
+import type { PatchedMachine } from './machine';
 
 /** The values of Cilium's chart that name NICs. */
 const CILIUM_KEYS = [
@@ -68,7 +68,7 @@ function inBootstrap({ bootstrap = [] }: StackConfig, directory: string): NicCho
 /** An entry that begins with ! leaves NICs out. */
 function inCiliumValues(values: Mapping | undefined, at: PropertyKey[]): NicChoice[] {
   return CILIUM_KEYS.map((key) => {
-    const entries = textsInList([valueAt(values, key.split('.'))].flat()).flatMap((text) => text.split(/[\s,]+/));
+    const entries = textsIn([valueAt(values, key.split('.'))].flat()).flatMap((text) => text.split(/[\s,]+/));
     return { at, where: `Cilium's ${key}`, names: entries.filter((name) => name !== '' && !name.startsWith('!')) };
   });
 }

@@ -90,6 +90,8 @@ export interface PlannedNode extends PlannerChange {
 /** A setting that the rollout changes. It has no secret. */
 export interface MachineDifference {
   node: string;
+  /** For a new node: the existing one that `live` is from. */
+  peer?: string;
   of: 'configuration' | 'image' | 'vm';
   setting: string;
   /** Absent: the machine does not have the setting. */

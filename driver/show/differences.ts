@@ -7,7 +7,9 @@ const TITLES = { vm: 'VM', image: 'Image', configuration: 'Machine configuration
 
 /** Each difference once, with all nodes that have it. */
 function shared(differences: MachineDifference[]): MachineDifference[] {
-  const groups = groupedBy(differences, ({ of, setting, live, next }) => JSON.stringify([of, setting, live, next]));
+  const groups = groupedBy(differences, ({ peer, of, setting, live, next }) =>
+    JSON.stringify([peer, of, setting, live, next]),
+  );
   return [...groups.values()].flatMap((same) =>
     same.slice(0, 1).map((one) => ({ ...one, setting: shownName(one), node: same.map(({ node }) => node).join(', ') })),
   );
@@ -16,6 +18,10 @@ function shared(differences: MachineDifference[]): MachineDifference[] {
 /** Proxmox calls the latest snapshot of a VM its `parent`. JSON keeps that name. */
 function shownName({ of, setting }: MachineDifference): string {
   return of === 'vm' && setting === 'parent' ? 'snapshot' : setting;
+}
+
+function subjectOf({ node, peer }: MachineDifference): string {
+  return peer === undefined ? node : `${node}, compared with ${peer}`;
 }
 
 /** Shortens the id of a schematic. */
@@ -30,7 +36,7 @@ function changeLines(setting: string, live?: string, next?: string): string[] {
 }
 
 export function differenceLines(differences: MachineDifference[] = []): string[] {
-  const groups = groupedBy(shared(differences), ({ of, node }) => `${TITLES[of]} of ${node}:`);
+  const groups = groupedBy(shared(differences), (one) => `${TITLES[one.of]} of ${subjectOf(one)}:`);
   return [...groups].flatMap(([title, own]) => [
     '',
     title,
@@ -39,12 +45,12 @@ export function differenceLines(differences: MachineDifference[] = []): string[]
 }
 
 export function differencesMarkdown(differences: MachineDifference[] = []): string[] {
-  const rows = shared(differences).map(({ node, of, setting, live, next }) => [
-    node,
-    TITLES[of],
-    setting,
-    short(live),
-    short(next),
+  const rows = shared(differences).map((one) => [
+    subjectOf(one),
+    TITLES[one.of],
+    one.setting,
+    short(one.live),
+    short(one.next),
   ]);
   if (rows.length === 0) return [];
   const table = markdownTable(['Nodes', 'Of', 'Setting', 'Now', 'Next'], rows);

@@ -9,10 +9,10 @@ import {
   urlHost,
 } from '../../../config/values/ip';
 import { linkAddressesIn } from '../../../config/machines/nics';
-import { mapping, type Mapping } from '../../../config/reading/values';
+import { mapping, textsIn, type Mapping } from '../../../config/reading/values';
 import { INTERFACES, mainDocument, mappingsInList } from '../../plan/machines/documents';
 import type { Findings } from './findings';
-import { nestedValue, strings, asText } from './liveCluster';
+import { nestedValue, asText } from './liveCluster';
 import type { Pair } from './pairing';
 import { mostCommon, numberedValues } from './properties';
 
@@ -37,7 +37,7 @@ export function liveNics({ options, documents }: Pair): LiveNic[] {
     const entry = interfaces.find((one) => nestedValue(one, 'deviceSelector', 'hardwareAddr') === mac.toLowerCase());
     const { ip, ip6, gw, gw6 } = options[key.replace('net', 'ipconfig')] ?? {};
     const routes = mappingsInList(entry?.['routes']).filter(({ network }) => String(network).endsWith('/0'));
-    const addresses = strings([...strings(entry?.['addresses']), ip, ip6]).filter((one) => one.includes('/'));
+    const addresses = textsIn([...textsIn(entry?.['addresses']), ip, ip6]).filter((one) => one.includes('/'));
     // A snippet of cloud-init cannot be read, and may have a fixed address.
     const isUnconfigured = !entry && addresses.length === 0 && !options['cicustom']?.['']?.includes('network=');
     return {
@@ -46,7 +46,7 @@ export function liveNics({ options, documents }: Pair): LiveNic[] {
       vlan: Number(tag) || undefined,
       mtu: Number(mtu) || undefined,
       addresses: [...new Set(addresses)],
-      gateways: strings([...routes.map(({ gateway }) => gateway), gw, gw6]),
+      gateways: textsIn([...routes.map(({ gateway }) => gateway), gw, gw6]),
       dhcp: entry?.['dhcp'] === true || ip === 'dhcp' || isUnconfigured,
       trunks: trunks?.split(';').map(Number) ?? [],
     };
@@ -74,7 +74,7 @@ export function clusterNetwork(pairs: Pair[], main: Mapping, findings: Findings)
   const gateways = firsts.flatMap((nic) => nic.gateways);
   const gateway = ofFamily(gateways) ?? ofFamily(pairs.flatMap(({ node }) => node.gateways));
   const [pods = [], services = []] = ['podSubnets', 'serviceSubnets'].map((key) =>
-    strings(nestedValue(main, 'cluster', 'network', key)),
+    textsIn(nestedValue(main, 'cluster', 'network', key)),
   );
   const podSubnet = ofFamily(pods, 6);
   const ipv6 = {
@@ -114,7 +114,7 @@ function ipv6Subnet(pairs: Pair[], podSubnet = '::/128'): string | undefined {
 
 /** The address that a node has in an IPv6 network: that of its kubelet, or else a fixed one of its first NIC. */
 export function ipv6In(subnet: string | undefined, pair: Pair): string | undefined {
-  const own = strings([pair.node.ipv6, ...(liveNics(pair)[0]?.addresses ?? []).map(bare)]);
+  const own = textsIn([pair.node.ipv6, ...(liveNics(pair)[0]?.addresses ?? []).map(bare)]);
   const address = own.find((one) => subnet !== undefined && networkContains(parseNetwork(subnet), one));
   return address && shortForm(address);
 }
@@ -167,7 +167,7 @@ function firstNic(pair: Pair, findings: Findings): (LiveNic & { own: string })[]
  * @param network from `clusterNetwork`. A VIP outside its subnets, or of only some VMs, stays in a patch.
  */
 export function apiAddress(controlPlanes: Pair[], network: Mapping): Mapping {
-  const subnets = strings([network['subnet'], mapping(network['ipv6'])['subnet']]).filter((one) => one !== '');
+  const subnets = textsIn([network['subnet'], mapping(network['ipv6'])['subnet']]).filter((one) => one !== '');
   const vips = controlPlanes.map(({ node, metal }) => (metal ? [] : vipsIn(node.documents)));
   const vip = vips[0]?.find(
     (address) =>
@@ -187,7 +187,7 @@ function vipsIn(documents: Mapping[]): string[] {
     one,
     ...mappingsInList(one['vlans']),
   ]);
-  return strings([
+  return textsIn([
     ...links.map((link) => nestedValue(link, 'vip', 'ip')),
     ...documents.filter(({ kind }) => kind === 'Layer2VIPConfig').map(({ name }) => name),
   ]);
@@ -195,11 +195,11 @@ function vipsIn(documents: Mapping[]): string[] {
 
 /** The networks of links that only patches describe, like WireGuard. A policy refuses an address outside the declared ones. */
 export function patchedNetworks(pairs: Pair[], cluster: Mapping, networks: Record<string, Mapping>): Mapping {
-  const known = strings([cluster, ...Object.values(networks)].map(({ subnet }) => subnet)).filter(Boolean);
+  const known = textsIn([cluster, ...Object.values(networks)].map(({ subnet }) => subnet)).filter(Boolean);
   const links = pairs.flatMap(({ documents }) => mappingsInList(nestedValue(mainDocument(documents), ...INTERFACES)));
   const addresses = links
     .filter((link) => link['dummy'] !== true && link['interface'] !== 'lo')
-    .flatMap((link) => strings(link['addresses']))
+    .flatMap((link) => textsIn(link['addresses']))
     .filter((cidr) => cidr.includes('/') && familyOf(cidr) === familyOf(known[0] ?? ''));
   const added: string[] = [];
   for (const cidr of addresses)

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Mapping } from '../../../config/reading/values';
+import { textsIn, type Mapping } from '../../../config/reading/values';
 import { mainDocument, mappingsInList } from '../../plan/machines/documents';
 import { usesDhcp } from './composeNetwork';
-import { nestedValue, strings } from './liveCluster';
+import { nestedValue } from './liveCluster';
 import type { Pair } from './pairing';
 
 function documentOf({ documents }: Pair, wanted: string): Mapping | undefined {
@@ -13,15 +13,15 @@ function documentOf({ documents }: Pair, wanted: string): Mapping | undefined {
 function nameserversOf(pair: Pair): unknown[] {
   const listed = mappingsInList(nestedValue(documentOf(pair, 'ResolverConfig'), 'nameservers'));
   return [
-    ...strings(nestedValue(mainDocument(pair.documents), 'machine', 'network', 'nameservers')),
+    ...textsIn(nestedValue(mainDocument(pair.documents), 'machine', 'network', 'nameservers')),
     ...listed.map(({ address, ...more }) => (Object.keys(more).length === 0 ? address : more)),
   ];
 }
 
 function timeServersOf(pair: Pair): unknown[] {
   return [
-    ...strings(nestedValue(mainDocument(pair.documents), 'machine', 'time', 'servers')),
-    ...strings(nestedValue(documentOf(pair, 'TimeSyncConfig'), 'ntp', 'servers')),
+    ...textsIn(nestedValue(mainDocument(pair.documents), 'machine', 'time', 'servers')),
+    ...textsIn(nestedValue(documentOf(pair, 'TimeSyncConfig'), 'ntp', 'servers')),
   ];
 }
 
@@ -29,7 +29,7 @@ function timeServersOf(pair: Pair): unknown[] {
 export function sharedServers(pairs: Pair[]): Mapping {
   const shared = (read: (pair: Pair) => unknown[]): string[] => {
     const lists = pairs.map(read);
-    const first = strings(lists[0]);
+    const first = textsIn(lists[0]);
     return lists.every((list) => isDeepStrictEqual(list, first)) ? first : [];
   };
   return { nameservers: shared(nameserversOf), timeServers: shared(timeServersOf) };

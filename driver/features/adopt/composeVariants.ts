@@ -1,13 +1,13 @@
 import { hasGpuDrivers, presentName } from '../../../config/nodes/conditions';
 import { hasGpuDevice } from '../../../config/nodes/variants';
-import type { Mapping } from '../../../config/reading/values';
+import { textsIn, type Mapping } from '../../../config/reading/values';
 import type { Variant } from '../../../config/schema';
 import { mainDocument } from '../../plan/machines/documents';
 import { groupedBy } from '../../run/format';
 import { customizationOf, ownInstaller } from './composeImages';
 import { pciDevicesOf } from './composeNodes';
 import { withSameNames } from './keepNicNames';
-import { nestedValue, strings } from './liveCluster';
+import { nestedValue } from './liveCluster';
 import type { Pair } from './pairing';
 import { needsDevice } from './sharing';
 
@@ -81,7 +81,7 @@ function templateOf(pair: Pair) {
   // No installer runs on a new VM, so its arguments must be in the image.
   const installed = pair.metal
     ? []
-    : strings(nestedValue(mainDocument(documents), 'machine', 'install', 'extraKernelArgs'));
+    : textsIn(nestedValue(mainDocument(documents), 'machine', 'install', 'extraKernelArgs'));
   return {
     extensions,
     kernelArgs: withSameNames([...new Set([...kernelArgs, ...installed])], pair),

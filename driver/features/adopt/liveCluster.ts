@@ -4,7 +4,7 @@ import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import type { Link } from '@prox-ops/operations/clients/talosOutput';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { familyOf } from '../../../config/values/ip';
-import { valueAt, type Mapping } from '../../../config/reading/values';
+import { textsIn, valueAt, type Mapping } from '../../../config/reading/values';
 import { mainDocument } from '../../plan/machines/documents';
 import { readImage, type LiveImage } from '../../plan/machines/image';
 
@@ -84,7 +84,7 @@ async function readNode(node: KubernetesNode, talos: TalosCli): Promise<LiveNode
     platform: asText(machine?.['platform']),
     ...image,
     gateways: routes.flatMap(({ dst, table, gateway }) => (!dst && table === 'main' && asText(gateway)) || []),
-    nameservers: resolvers.flatMap(({ dnsServers }) => strings(dnsServers)),
+    nameservers: resolvers.flatMap(({ dnsServers }) => textsIn(dnsServers)),
     configuration,
     documents,
   };
@@ -93,10 +93,6 @@ async function readNode(node: KubernetesNode, talos: TalosCli): Promise<LiveNode
 /** The value at a path of nested objects; undefined if it does not exist. */
 export function nestedValue(value: unknown, ...path: string[]): unknown {
   return valueAt(value, path);
-}
-
-export function strings(value: unknown): string[] {
-  return Array.isArray(value) ? value.filter((item): item is string => typeof item === 'string') : [];
 }
 
 export function asText(value: unknown): string | undefined {

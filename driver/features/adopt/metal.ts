@@ -1,8 +1,9 @@
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
+import { textsIn } from '../../../config/reading/values';
 import { mainDocument } from '../../plan/machines/documents';
 import type { Findings } from './findings';
-import { nestedValue, strings, asText, type LiveNode } from './liveCluster';
+import { nestedValue, asText, type LiveNode } from './liveCluster';
 import type { Pair } from './pairing';
 
 type Talos = Pick<TalosCli, 'specs' | 'volumes'>;
@@ -59,7 +60,7 @@ async function readMachine(
     .filter(({ transport, readonly, cdrom }) => asText(transport) && transport !== 'iscsi' && !readonly && !cdrom)
     .flatMap(({ dev_path: path }) => (path === system ? [] : String(path)));
   // The names of disks may change with a boot, and an installation erases the one that has this name.
-  const links = strings(disks.find(({ dev_path: path }) => path === system)?.['symlinks']);
+  const links = textsIn(disks.find(({ dev_path: path }) => path === system)?.['symlinks']);
   const stable = links.find((link) => link.startsWith('/dev/disk/by-id/')) ?? system;
   const isNamed = configured?.startsWith('/dev/disk/') === true || configured === system;
   return {

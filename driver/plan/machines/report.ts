@@ -11,10 +11,11 @@ import { topProperty } from '../../../config/planner/vmProperties';
 import { connectKubernetes } from '../../engine/access/access';
 import type { ReadableStack } from '../../engine/state/directRead';
 import { schematicTextOf } from '../../engine/state/schematics';
-import { nestedSecrets } from '../../engine/access/stackSecrets';
+import { nestedSecrets, type Plaintexts } from '../../engine/access/stackSecrets';
 import { CONFIGURATION_TYPE, SCHEMATIC_TYPE } from '../../engine/state/state';
 import { doing } from '../../run/activity';
 import { secrets } from '../../run/secretFilter';
+import { isEncrypted } from '../../stack/talosCheck';
 import type { MachineDifference, PlannedNode, RollPlan } from '../rollPlan';
 import { kubernetesIn, type RolloutContext } from '../rolloutContext';
 import { changesSettings } from '../../../config/planner/change';
@@ -27,7 +28,8 @@ import {
   type ComparisonSources,
 } from './compare';
 import { renamedNics, type NicChange, type NicSources } from './nicNames';
-import { configurationsOf, NEW_SCHEMATIC } from './render';
+import { differencesFromPeers } from './peers';
+import { configurationsOf, NEW_SCHEMATIC, withPlaintexts } from './render';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { unanswered } from '../unanswered';
 import { proxmoxOf, talosIn } from '../../engine/access/clients';
@@ -120,6 +122,14 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     // The machine of a node that an earlier run has left out of service may be gone already.
     else if (reading.unread !== undefined && !isOut && !entries.some(({ isVmGone }) => isVmGone))
       report.findings.push(unread(node, reading.unread));
+  }
+  const added = plan.nodes.flatMap(({ name, action }) => (action === 'add' ? name : []));
+  if (added.length > 0) {
+    const plaintexts: Plaintexts = isEncrypted(config) ? await nestedSecrets(stack) : new Map<string, string>();
+    const joined = context.state.joinedNodes().map(({ name }) => name);
+    report.differences.push(
+      ...differencesFromPeers(withPlaintexts(config, plaintexts), added, joined, [...plaintexts.values()]),
+    );
   }
   report.findings.push(...placementFindings(edits, live));
   return secrets.clean(report);

@@ -208,7 +208,8 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     const node = config.nodes['node-3'];
     assert.deepEqual(lost, []);
     assert.deepEqual(node?.metal, { installDisk: SYSTEM_DISK, dataDisks: ['/dev/sda'], platform: 'metal' });
-    assert.match(JSON.stringify(node.patches), /"enp1s0".*"interface":"bond0"/);
+    assert.match(JSON.stringify(config.talos.patches[node.variant]), /"enp1s0".*"interface":"bond0"/);
+    assert.deepEqual([node.variant, config.roles.worker.variant], ['metal', 'vm-worker']);
     assert.equal(config.nodes['work-00']?.vmId, 802);
   });
 

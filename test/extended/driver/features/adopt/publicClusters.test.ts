@@ -47,7 +47,8 @@ describe('adopt: common kinds of cluster', function () {
       );
       const risky = riskyChanges(configuration, next).map((one) => `${one.name}: ${one.effect}`);
       assert.deepEqual(
-        risky.filter((one) => one !== 'HostnameConfig: at once'),
+        // A line with the default of Talos goes, which changes nothing.
+        risky.filter((one) => !/^(HostnameConfig|cluster.allowSchedulingOnControlPlanes): at once$/.test(one)),
         [],
         name,
       );

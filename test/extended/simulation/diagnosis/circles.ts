@@ -3,7 +3,6 @@ import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import type { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
 import { product } from '../../../simulation/product';
 
-const { diagnoseCluster } = product('build/driver/plan/drift/compareNow');
 const { readHealth, healthReportText } = product('build/driver/cli/commands/health');
 
 /** Steps that only explain, or that may change nothing. */
@@ -14,7 +13,8 @@ const WHAT_FOLLOWS = /[.\n] ?(If|Otherwise)\b|if the restart does not help/;
 
 /** Asserts for each present cause that a log or a restart is not its last word, and that no command advises itself. */
 export async function assertNoCircle(site: ProxmoxHistory): Promise<void> {
-  const { causes }: { causes: Diagnosed[] } = await site.read('status', ({ stack }) => diagnoseCluster(stack));
+  const { status, situation } = await site.readStatus();
+  const causes: Diagnosed[] = status?.causes ?? situation?.causes ?? [];
   for (const { cause, next } of causes) {
     const last = [...next.text.matchAll(MAY_NOT_HELP)].at(-1);
     if (last) assert.match(next.text.slice(last.index), WHAT_FOLLOWS, `${cause.kind} ends with:\n${next.text}`);

@@ -1,13 +1,23 @@
-import { type ClusterStack, ProxOpsError } from 'prox-ops/driver';
+import { type ClusterStack, type NextNode, ProxOpsError } from 'prox-ops/driver';
 
 export async function rollOrRevert(stack: ClusterStack, works: () => Promise<boolean>): Promise<void> {
+  let last: NextNode | undefined;
   try {
-    // With beforeNode, no node is blamed for what was broken before.
-    await stack.roll({ confirm: () => true, beforeNode: works, afterNode: works });
+    await stack.roll({
+      confirm: () => true,
+      // So that no node is blamed for what was broken before.
+      beforeNode: works,
+      afterNode: (node) => {
+        last = node;
+        return works();
+      },
+    });
   } catch (error) {
-    if (!(error instanceof ProxOpsError && error.stoppedBy === 'afterNode' && error.node)) throw error;
-    await stack.rollback({ node: error.node, confirm: () => true });
+    if (!(error instanceof ProxOpsError && error.stoppedBy === 'afterNode')) throw error;
+    // A rollback reverts a release, so it would not undo new settings.
+    if (!last?.from || !last.to || last.from === last.to) throw error;
+    await stack.rollback({ node: last.name, confirm: () => true });
     const left = error.record.remaining.join(', ') || 'none';
-    throw new Error(`${error.node} has failed the check, and was rolled back. Other nodes that remain: ${left}`);
+    throw new Error(`${last.name} has failed the check, and was rolled back. Nodes that remain: ${left}`);
   }
 }

@@ -1,6 +1,6 @@
 import { counted, named, capitalized } from '@prox-ops/operations/runtime/words';
 import { usersLosses } from '../engine/state/usersResources';
-import { lastChangesOf, type RollPlan } from '../plan/rollPlan';
+import { remainingInRun, type RollPlan } from '../plan/rollPlan';
 import { namesByVerb, namesOf } from '../show/planView';
 import { usersLossActions } from '../show/usersResources';
 
@@ -11,7 +11,7 @@ const MOST_NAMES = 3;
 export function rollPrompt(plan: Pick<RollPlan, 'nodes'> & Partial<RollPlan>, parallel = 1): string {
   const { nodes, removed = [], takenBack = [] } = plan;
   if (takenBack.length > 0) return `Give ${named(takenBack)} the previous settings back?`;
-  const ofUser = usersLossActions(usersLosses(lastChangesOf(plan)))
+  const ofUser = usersLossActions(usersLosses(remainingInRun(plan)))
     .map((action) => `, and ${action}`)
     .join('');
   if (nodes.length + removed.length === 0) return `Apply these changes${ofUser}? No node is drained or restarted.`;

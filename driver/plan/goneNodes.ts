@@ -31,10 +31,12 @@ export function goneNodes(state: StackState, site: ProxmoxSite | undefined, disk
     .map(({ name }) => name);
 }
 
-/** Marks the nodes whose run was stopped after Proxmox had begun to delete their VM. */
-export function withDeletedVms(nodes: PlannedNode[], deletions: Deletion[]): PlannedNode[] {
+/** Marks the nodes whose run was stopped after Proxmox had begun to delete their VM. The state may know of that already. */
+export function withDeletedVms(nodes: PlannedNode[], deletions: Deletion[], state: StackState): PlannedNode[] {
   const deleted = deletions.filter(({ verdict }) => verdict.whose.is === 'gone').map(({ vm }) => vm.node?.name);
-  return nodes.map((node) => (deleted.includes(node.name) && !node.isVmGone ? { ...node, isVmDeleted: true } : node));
+  const isDeleted = ({ name, action }: PlannedNode): boolean =>
+    deleted.includes(name) || (action !== 'add' && !state.hasVm(name));
+  return nodes.map((node) => (isDeleted(node) && !node.isVmGone ? { ...node, isVmDeleted: true } : node));
 }
 
 /**

@@ -82,7 +82,7 @@ export async function readPlan(
   return {
     ...previewed,
     remaining,
-    nodes: withDeletedVms(nodes, deletions),
+    nodes: withDeletedVms(nodes, deletions, known.state),
     refused,
     pending,
     manualChanges,

@@ -140,9 +140,19 @@ export function nodesLeftOut({ nodes, pending = [], downNodes = [] }: Selected):
   return [...new Set([...others, ...downNodes])];
 }
 
-/** What this run changes after its last node. If it leaves out a node, a later run does that. */
-export function lastChangesOf(plan: Selected & Partial<RollPlan>): ResourceChange[] {
-  return nodesLeftOut(plan).length > 0 ? [] : (plan.remaining ?? []);
+/**
+ * The part of `remaining` that this run applies. If it leaves out a node, the last update is for a later run. Only a child
+ * cannot wait: the update of its parent deletes it (see `targetedUpdate`).
+ */
+export function remainingInRun(plan: Selected & Partial<RollPlan>): ResourceChange[] {
+  const { nodes, prepare = [], remaining = [] } = plan;
+  if (nodesLeftOut(plan).length === 0) return remaining;
+  const targets = new Set([...nodes.flatMap(({ urns }) => urns), ...prepare.map(({ urn }) => urn)]);
+  const isDeletedWithParent = (change: ResourceChange): boolean =>
+    isOnlyDeleted(change) &&
+    (targets.has(change.parent ?? '') ||
+      remaining.some((one) => one.urn === change.parent && isDeletedWithParent(one)));
+  return remaining.filter(isDeletedWithParent);
 }
 
 /**

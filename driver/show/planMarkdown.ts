@@ -2,7 +2,7 @@ import { sum } from 'es-toolkit/math/sum';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { heldLines } from '../plan/heldNodes';
-import { lastChangesOf, type PlannedNode, type RollPlan } from '../plan/rollPlan';
+import { remainingInRun, type PlannedNode, type RollPlan } from '../plan/rollPlan';
 import type { PreflightReport } from '../plan/preflightReport';
 import { duration, fromTo } from '../run/format';
 import { differencesMarkdown } from './differences';
@@ -31,7 +31,7 @@ export function planMarkdown(stack: string, plan: RollPlan, report: PreflightRep
     ...(report.window ? [`${markdownText(report.window.text)}\n`] : []),
     ...heldLines(plan.held).map((line) => `⚠️ ${markdownText(line)}\n`),
     ...(blockers.length > 0 ? [`#### Blockers\n\n${findingsTable(blockers)}`] : []),
-    ...usersLossLines(usersLosses(lastChangesOf(plan))).map((line) => `⚠️ ${markdownText(line)}\n`),
+    ...usersLossLines(usersLosses(remainingInRun(plan))).map((line) => `⚠️ ${markdownText(line)}\n`),
     ...(plan.nodes.length > 0 ? [nodesTable(plan.nodes, report)] : []),
     ...[orderText(plan.nodes, report.parallelPlan?.parallel ?? 1), ...storagePlanLines(plan.nodes, report)]
       .filter(Boolean)

@@ -1,7 +1,7 @@
 import type { NodeStorage } from '@prox-ops/operations/preflight/rules/storage/nodeStorage';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { wrapped } from '../../tools/print';
-import { lastChangesOf, nodesLeftOut, type PlannedNode, type RollPlan } from '../plan/rollPlan';
+import { remainingInRun, nodesLeftOut, type PlannedNode, type RollPlan } from '../plan/rollPlan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
 import { changesSettings, keepsVm } from '../../config/planner/change';
 import { heldLines } from '../plan/heldNodes';
@@ -73,13 +73,13 @@ function changeLines(plan: RollPlan, report: PreflightReport | undefined, parall
   }
   if (after) lines.push(after);
   lines.push(...effectLines(plan).map((line) => `  ${line}`));
-  lines.push(...usersLossLines(usersLosses(lastChangesOf(plan))));
+  lines.push(...usersLossLines(usersLosses(remainingInRun(plan))));
   for (const component of plan.components ?? []) lines.push(`Update ${component}.`);
   return lines.length > 0 ? lines : [ONLY_RECORDS];
 }
 
 export function effectLines(plan: RollPlan): string[] {
-  return vmEffects(lastChangesOf(plan)).map(({ vm, effect, why }) => `${vm} ${effect}: ${why.join(', ')}`);
+  return vmEffects(remainingInRun(plan)).map(({ vm, effect, why }) => `${vm} ${effect}: ${why.join(', ')}`);
 }
 
 /** Each name once: a node may have several entries, like a control plane in an update of Kubernetes. */

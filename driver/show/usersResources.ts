@@ -1,12 +1,12 @@
 import { named } from '@prox-ops/operations/runtime/words';
 import { usersLosses, usersResourceText, type UsersLoss } from '../engine/state/usersResources';
-import { lastChangesOf, type RollPlan } from '../plan/rollPlan';
+import { remainingInRun, type RollPlan } from '../plan/rollPlan';
 import { groupedBy } from '../run/format';
 import type { Plan } from '../run/results';
 import { splitUrn } from '../run/urn';
 
 export function usersLossesJson(plan: RollPlan): Plan['ownResources'] {
-  return usersLosses(lastChangesOf(plan)).map(({ urn, action }) => {
+  return usersLosses(remainingInRun(plan)).map(({ urn, action }) => {
     const { type, name } = splitUrn(urn);
     return { urn, type, name, action };
   });

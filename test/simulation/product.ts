@@ -63,6 +63,7 @@ interface Product {
   'build/driver/engine/repairs/reconcile': typeof import('../../driver/engine/repairs/reconcile');
   'build/driver/engine/repairs/staleState': typeof import('../../driver/engine/repairs/staleState');
   'build/driver/rollout/commands/requestedRollback': typeof import('../../driver/rollout/commands/requestedRollback');
+  'build/driver/rollout/commands/rollPass': typeof import('../../driver/rollout/commands/rollPass');
   'build/driver/rollout/commands/roll': typeof import('../../driver/rollout/commands/roll');
   'build/driver/rollout/node/runningNode': typeof import('../../driver/rollout/node/runningNode');
   'build/driver/run/exit': typeof import('../../driver/run/exit');

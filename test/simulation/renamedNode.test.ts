@@ -4,7 +4,7 @@ import { Process } from './process';
 import { product } from './product';
 import { Scenario } from './scenario';
 
-const { refuseWrongNodes } = product('build/driver/rollout/commands/roll');
+const { refuseWrongNodes } = product('build/driver/rollout/commands/rollPass');
 
 describe('a node that gets another name in the stack file', () => {
   async function refusalFor(node: string): Promise<string> {

@@ -9,7 +9,7 @@ import { addSummary } from '../../features/automation/ci/job';
 import { CommandError, ExitCode } from '../../run/exit';
 import { leaseIn } from '../../rollout/common/lease';
 import { interruptedSettings, unfinishedOfBatch } from '../../rollout/methods/nodesInProgress';
-import { refuseWrongNodes } from '../../rollout/commands/roll';
+import { refuseWrongNodes } from '../../rollout/commands/rollPass';
 import { type MachineDifference, type RollPlan } from '../../plan/rollPlan';
 import { planJson } from '../../show/planJson';
 import { planMarkdown } from '../../show/planMarkdown';

@@ -17,6 +17,8 @@ export interface ResourceChange {
   ops: OpType[];
   /** Name of its node. Undefined: it belongs to the cluster. */
   node?: string;
+  /** URN of its parent in the state. */
+  parent?: string;
   /** Of its node. */
   role?: string | undefined;
   /** Inputs before and after. Secrets are masked, and the preview may not know every value. */
@@ -119,6 +121,7 @@ export class ChangeSet {
     change.ops.push(step.op);
     const node = nodeOfResource(urn, step.new?.parent ?? step.old?.parent);
     if (node !== undefined) change.node = node;
+    if (step.old?.parent) change.parent = step.old.parent;
     if (step.old) change.before ??= step.old.inputs;
     if (step.new) {
       change.after = step.new.inputs;

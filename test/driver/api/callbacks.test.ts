@@ -37,10 +37,16 @@ describe('the callbacks of a script', () => {
     assert.match(result.message, /^w2 has failed the check, .*: none$/);
   });
 
-  it("do not let the manual's example revert a node for what was broken before", async () => {
-    const { result, endings } = await run('await rollOrRevert(stack, async () => false);');
-    assert.deepEqual([result.stoppedBy, result.node, endings.length], ['beforeNode', 'w1', 1]);
-  });
+  for (const [passes, stoppedBy, what] of [
+    [0, 'beforeNode', 'what was broken before'],
+    [1, 'afterNode', 'its new settings'],
+  ])
+    it(`do not let the manual's example revert a node's release for ${what}`, async () => {
+      const { result, endings } = await run(
+        `let calls = 0; await rollOrRevert(stack, async () => calls++ < ${passes});`,
+      );
+      assert.deepEqual([result.stoppedBy, result.node, endings.length], [stoppedBy, 'w1', 1]);
+    });
 
   it('give a result with the record', async () => {
     const { result } = await run('return stack.roll({ confirm, afterNode: confirm });');

@@ -1,6 +1,7 @@
 /*
  * Preloaded into the process that prox-ops/driver starts, in place of the command. It keeps the real connection to the script,
- * and changes w1 and w2 as the loop does. It appends how it has ended to the file in ENDINGS.
+ * and, as the loop would, gives w1 new settings and w2 a new release.
+ * It appends how it has ended to the file in ENDINGS.
  */
 const { appendFileSync } = require('node:fs');
 const { callingScript } = require('../../../build/driver/run/script');
@@ -22,7 +23,7 @@ async function run(script, emit, command, names) {
     const before = await ask('beforeNode', { name: node });
     if (before) return before;
     emit({ type: 'node.finished', node, outcome: command === 'roll' ? 'replaced' : 'rolled back' });
-    const after = await ask('afterNode', { name: node });
+    const after = await ask('afterNode', { name: node, from: node === 'w1' ? 'v2' : 'v1', to: 'v2' });
     if (after) return after;
   }
 }

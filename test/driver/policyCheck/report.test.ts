@@ -51,6 +51,14 @@ const report: PolicyReport = {
 const empty: PolicyReport = { stack: 'prod', resources: 117, changes: [], findings: [], postponed: [] };
 
 describe('driver/policyCheck reports', () => {
+  it("name the deletion of the user's resource, and not as one of the cluster", () => {
+    const urn = 'urn:pulumi:prod::p::dns:index:Record::old-wiki';
+    const changes = plannedChanges([{ urn, type: 'user:dns:index:Record', name: 'old-wiki', ops: ['delete'] }]);
+    const own: PolicyReport = { ...empty, changes, usersLosses: [{ urn, action: 'delete' }] };
+    assert.match(textReport(own, lines), /Your own resource old-wiki \(Record\) will be deleted/);
+    assert.match(markdownReport(own, lines), /\| your own resources \| \*\*delete\*\* old-wiki/);
+  });
+
   it('text: groups findings by node, with its line in the stack file and violations first', () => {
     const found = textReport(report, lines);
     const heads = found.split('\n').filter((line) => /^\S.*\(Pulumi/.test(line));

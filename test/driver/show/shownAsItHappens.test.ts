@@ -1,5 +1,10 @@
 import assert from 'node:assert/strict';
 import { stripVTControlCharacters } from 'node:util';
+import { rollPrompt } from '../../../driver/cli/prompts';
+import type { ResourceChange } from '../../../driver/engine/pulumi/changes';
+import type { PlannedNode } from '../../../driver/plan/rollPlan';
+import type { Plan } from '../../../driver/run/results';
+import { planJson } from '../../../driver/show/planJson';
 import type { RunEvent, RunNode } from '../../../driver/run/events';
 import type { Phase } from '../../../driver/run/phases';
 import { Picture } from '../../../driver/show/picture';
@@ -92,6 +97,27 @@ describe('the text of a plan', () => {
     const plan = { ...planOf(plannedNode('w1')), remaining, pending: [plannedNode('w1'), plannedNode('w2')] };
     assert.match(planText(plan), /This run leaves out w2\. The run that changes the last node also deletes 1 /);
     assert.match(planText({ ...plan, pending: plan.nodes }), /After the last node, the rollout deletes 1 /);
+  });
+
+  it("announces the deletion of the user's resource only in the run that makes it", () => {
+    const own = (name: string, parent?: string): ResourceChange => {
+      const urn = `urn:pulumi:lab::p::dns:index:Record::${name}`;
+      return { urn, type: 'user:dns:index:Record', name, ops: ['delete'], ...(parent && { parent }) };
+    };
+    const child = own('child', 'w1-vm');
+    const remaining = [own('grandchild', child.urn), child, own('old-wiki')];
+    const w1 = plannedNode('w1', { action: 'remove', urns: ['w1-vm'] });
+    const announced = (pending: PlannedNode[]): string[] => {
+      const plan = { ...planOf(w1), remaining, pending };
+      const { ownResources } = planJson('lab', plan, PREFLIGHT) as Plan;
+      const names = ownResources.map(({ name }) => name);
+      for (const text of [planText(plan), planMarkdown('lab', plan, PREFLIGHT)])
+        assert.equal(/Your own .*old-wiki.* will be deleted/.test(text), names.includes('old-wiki'));
+      assert.match(rollPrompt(plan), new RegExp(`delete ${names.length} of your own`));
+      return names;
+    };
+    assert.deepEqual(announced([w1]), ['grandchild', 'child', 'old-wiki']);
+    assert.deepEqual(announced([w1, plannedNode('w2')]), ['grandchild', 'child']);
   });
 
   it('counts the time of a node with two changes once in a pull request', () => {

@@ -10,7 +10,8 @@ import { ALL_PHASES } from '../run/phases';
 import { reportOf, type NodeReport } from '../run/runReport';
 import { runEvents, runIds } from '../run/eventLog';
 import type { PlannerChange } from '../../config/planner/change';
-import type { RunOutcome, LoggedEvent } from '../run/events';
+import type { LoggedEvent } from '../run/events';
+import type { RunOutcome } from '../run/outcomes';
 import { bytesText, duration } from '../run/format';
 
 /** The outcome of each action that succeeds. */

@@ -7,6 +7,7 @@ import {
 } from '@prox-ops/operations/runtime/findings/finding';
 import { DETAILS } from '@prox-ops/operations/runtime/contract/progress';
 import { z } from 'zod';
+import { OUTCOMES } from './outcomes';
 import { ALL_PHASES } from './phases';
 
 /**
@@ -14,39 +15,6 @@ import { ALL_PHASES } from './phases';
  * types.
  */
 export const EVENT_VERSION = 1;
-
-/** How the change of a node can succeed. */
-const GOOD = [
-  'replaced',
-  // Talos was upgraded in place.
-  'upgraded',
-  // Kubernetes was updated in place.
-  'updated',
-  // It got new settings while it kept running.
-  'configured',
-  'rebooted',
-  // Its VM was stopped, changed and started.
-  'restarted',
-  'added',
-  'removed',
-  // An interrupted replacement was completed.
-  'finished',
-] as const;
-
-/** How the change of a node can end. */
-export const OUTCOMES = [
-  ...GOOD,
-  // Nothing was changed.
-  'refused',
-  // Nothing was changed, because another run has the rollout lease.
-  'locked',
-  // The node is in service again with its old VM and its old settings.
-  'restored',
-  // The node runs its previous release again.
-  'rolled back',
-  // The node is out of service or unhealthy.
-  'unfinished',
-] as const;
 
 const outcome = z.enum(OUTCOMES);
 const ms = z.number().nonnegative().describe('duration in milliseconds');
@@ -222,10 +190,3 @@ export type RunNode = z.infer<typeof runNode>;
 export type Actor = z.infer<typeof actor>;
 export type LoggedEvent = RunEvent & z.infer<typeof envelope>;
 export type RunFinishedEvent = Extract<LoggedEvent, { type: 'run.finished' }>;
-
-export type RunOutcome = (typeof OUTCOMES)[number];
-
-/** Whether the change of a node succeeded. */
-export function isSuccess(outcome: string | undefined): boolean {
-  return GOOD.some((good) => good === outcome);
-}

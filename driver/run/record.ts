@@ -1,4 +1,5 @@
-import { isSuccess, type RunEvent } from './events';
+import type { RunEvent } from './events';
+import { isSuccess } from './outcomes';
 import type { NodeRecord, RunRecord } from './results';
 
 /** A node's record while the events are read. */

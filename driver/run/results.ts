@@ -41,23 +41,7 @@ export interface NodeRecord {
   name: string;
   role: string;
   /** How its last change has ended, as in the event `node.finished`. `under way`: the run has ended in the middle of it. */
-  outcome:
-    | 'replaced'
-    | 'upgraded'
-    | 'updated'
-    | 'configured'
-    | 'rebooted'
-    | 'restarted'
-    | 'added'
-    | 'removed'
-    | 'finished'
-    | 'refused'
-    | 'locked'
-    | 'restored'
-    | 'rolled back'
-    | 'unfinished'
-    | 'under way'
-    | 'not started';
+  outcome: Extract<RunEvent, { type: 'node.finished' }>['outcome'] | 'under way' | 'not started';
   /** It has got all the changes that the run has planned for it. */
   done: boolean;
   /** What went wrong. */
@@ -72,16 +56,7 @@ export interface RunRecord {
 }
 
 /** The event `run.finished`, with the record of its run. */
-export interface RunResult {
-  v: 1;
-  /** Id of the run, which `prox-ops report` takes. */
-  run: string;
-  at: string;
-  type: 'run.finished';
-  outcome: 'done' | 'nothing to do' | 'incomplete' | 'paused' | 'stopped' | 'failed';
-  ms: number;
-  exitCode: number;
-  message?: string | undefined;
+export interface RunResult extends Extract<RunEvent, { type: 'run.finished' }> {
   record: RunRecord;
 }
 

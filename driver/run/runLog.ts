@@ -6,7 +6,8 @@ import { StoppedBeforeChange } from './exit';
 import { secrets, type SecretFilter } from './secretFilter';
 import { OWN_PATHS } from '../../config/run/ownFolder';
 
-export type { RunOutcome, LoggedEvent, RunEvent, RunNode } from './events';
+export type { LoggedEvent, RunEvent, RunNode } from './events';
+export type { RunOutcome } from './outcomes';
 
 /** The directory of a project's event logs. */
 export function runsDirectory(project: string): string {

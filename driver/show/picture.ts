@@ -1,7 +1,8 @@
 import type { FluxObject } from '@prox-ops/operations/checks/flux';
 import pc from 'picocolors';
 import type { Activity } from '../run/activity';
-import { isSuccess, type LoggedEvent } from '../run/events';
+import type { LoggedEvent } from '../run/events';
+import { isSuccess } from '../run/outcomes';
 import { changedReleases, shownOutcome } from './direction';
 import { fluxTable } from './flux';
 import { duration, printable } from '../run/format';

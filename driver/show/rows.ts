@@ -1,6 +1,7 @@
 import { sumBy } from 'es-toolkit/math/sumBy';
 import { mean } from 'es-toolkit/math/mean';
-import { isSuccess, type RunOutcome, type RunNode } from '../run/events';
+import type { RunNode } from '../run/events';
+import { isSuccess, type RunOutcome } from '../run/outcomes';
 import type { Phase } from '../run/phases';
 
 /** A node in the live view. */

@@ -8,7 +8,7 @@ import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import { Alertmanager } from '../../driver/rollout/silences/alertmanager';
 import { NodeSilences } from '../../driver/rollout/silences/nodeSilences';
 import { serviceTransport, urlTransport } from '../../driver/rollout/silences/transport';
-import type { RunOutcome } from '../../driver/run/events';
+import type { RunOutcome } from '../../driver/run/outcomes';
 import { RunLog } from '../../driver/run/runLog';
 import { emptyProject } from '../driver/features/backup/sample';
 import { RealAlertmanager, until } from '../support/alertmanager';

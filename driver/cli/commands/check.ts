@@ -13,9 +13,8 @@ import { ExitCode } from '../../run/exit';
 import { openStack } from '../../engine/project/project';
 import { previewRollbacks } from '../../features/backup/rollbacks';
 import { addSummary } from '../../features/automation/ci/job';
-import { readPlan } from '../../plan/readPlan';
 import { compareMachines, readRolloutContext } from '../../plan/rolloutContext';
-import { unfinishedOfBatch } from '../../rollout/methods/nodesInProgress';
+import { planAsRoll } from '../../rollout/commands/previewAsRoll';
 import { withPlanOptions } from './planOptions';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
 
@@ -51,9 +50,6 @@ export async function checkCommand(options: CheckCommandOptions): Promise<ExitCo
 function plannerOf(stack: Stack): RolloutPlanner {
   return async (previewed) => {
     const cluster = await compareMachines(stack, await readRolloutContext(stack));
-    return readPlan(stack, previewed, cluster, {
-      ...withPlanOptions(stack, {}),
-      unfinished: unfinishedOfBatch(cluster),
-    });
+    return planAsRoll(stack, previewed, cluster, withPlanOptions(stack, {}));
   };
 }

@@ -8,7 +8,8 @@ import { readState } from '../../engine/state/state';
 import { Blocked, messageOf } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
 import { stackConfig } from '../../stack/stackFile';
-import { configuredKey, lacksText, saveBackup, type SavedBackup, savedBackupText, unfinishedWork } from './save';
+import type { SavedBackup } from '../../run/results';
+import { configuredKey, lacksText, saveBackup, savedBackupText, unfinishedWork } from './save';
 import { folderAt, folderInStateBucket } from './store';
 
 const NO_KEY = 'there is no key to encrypt it. Set backup.recipients, or the secret backupPassphrase';

@@ -2,7 +2,8 @@ import { temporaryHost } from '@prox-ops/operations/preflight/rules/etcd/etcdSpa
 import type { Project } from '../../engine/project/project';
 import { shareDurations } from '../../plan/history';
 import { failedReleasesNote, isWanted, releaseInStackFile, type FailedRelease } from '../../plan/failedReleases';
-import { isSuccess, type LoggedEvent } from '../../run/events';
+import type { LoggedEvent } from '../../run/events';
+import { isSuccess } from '../../run/outcomes';
 import { messageOf } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
 import { readStackFile } from '../../stack/stackFile';

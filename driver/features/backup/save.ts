@@ -21,6 +21,7 @@ import { waitingFor } from '../../run/activity';
 import { Blocked, messageOf } from '../../run/exit';
 import { keepSnapshotsOutOfGit } from '../../run/outOfGit';
 import { bytesText } from '../../run/format';
+import type { SavedBackup } from '../../run/results';
 import { secrets } from '../../run/secretFilter';
 import { bundleText, fingerprint } from '../secrets/bundle';
 import { heldSecrets } from '../secrets/held';
@@ -31,20 +32,6 @@ import { lastBackup } from './lastBackup';
 import { projectContents } from './projectFiles';
 import { archiveName, type ArchiveLocation, pruneArchives, ReadFailure, storedBytes } from './store';
 import { talosOf } from '../../engine/access/clients';
-
-export interface SavedBackup {
-  address: string;
-  created: string;
-  bytes: number;
-  /** Paths of the project's files in it. */
-  files: string[];
-  /** Paths of the project's other files. That of a whole folder ends with a slash. */
-  lacks: string[];
-  /** Older archives that were removed. */
-  pruned: string[];
-  /** What failed, although the archive was saved. */
-  warnings: string[];
-}
 
 /** The key that the stack file names, if any. */
 export async function configuredKey(stack: Stack): Promise<EncryptionKey | undefined> {

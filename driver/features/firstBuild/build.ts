@@ -10,7 +10,7 @@ import { readState } from '../../engine/state/state';
 import { targetedUpdate } from '../../engine/pulumi/targets';
 import { isOnlyDeleted } from '../../plan/rollPlan';
 import { type NodeUpdateOptions, contextOf } from '../../rollout/common/update';
-import { procedureRun } from '../../rollout/node/procedureRun';
+import { nodeLog } from '../../rollout/node/procedureRun';
 import { CommandError, ExitCode } from '../../run/exit';
 import { BuildWatch } from './buildWatch';
 import { type FirstBuildClients, firstBuildClients, type JoinProgress, readJoinProgress } from './machines';
@@ -94,12 +94,11 @@ async function clearForBootstrap(
 }
 
 async function watched(
-  run: NodeUpdateOptions,
+  { stack, log, signal }: NodeUpdateOptions,
   config: StackConfig,
   { plan, changes, first }: PlannedBuild,
   update: (onEvent: (event: EngineEvent) => void) => Promise<void>,
 ): Promise<void> {
-  const { stack, log, signal } = run;
   const { nodes, endpoint } = planCluster(config);
   let machines: FirstBuildClients | undefined;
   const ask = async (node: NodePlan): Promise<JoinProgress> =>
@@ -111,7 +110,7 @@ async function watched(
     });
   const added = nodes.filter((node) => plan.nodes.some(({ name, action }) => name === node.name && action === 'add'));
   const shown = added.map(({ name, release }) => ({ name, to: release.talos }));
-  const procedure = procedureRun(run, shown, 'added', [changes.length, changes.length + added.length]);
+  const procedure = nodeLog(log, shown, 'added', [changes.length, changes.length + added.length]);
   const watch = new BuildWatch(added, first === undefined, {
     log,
     procedure,

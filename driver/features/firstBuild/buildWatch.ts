@@ -1,5 +1,4 @@
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
-import type { Run } from '@prox-ops/operations/procedure/changeNodes';
 import type { Clock } from '@prox-ops/operations/runtime/contract/contract';
 import { STEP_TYPES } from '@prox-ops/operations/runtime/contract/table';
 import { ended, named } from '@prox-ops/operations/runtime/words';
@@ -7,6 +6,7 @@ import type { EngineEvent } from '@pulumi/pulumi/automation';
 import type { NodePlan } from '../../../config/plan';
 import { BOOTSTRAP_TYPE, CONFIGURATION_TYPE, HEALTH_GATE_TYPE, VM_TYPE } from '../../engine/state/state';
 import { KUBECONFIG_TYPE } from '../../engine/state/stateEntries';
+import type { NodeLog } from '../../rollout/node/procedureRun';
 import { groupedBy } from '../../run/format';
 import type { RunLog } from '../../run/runLog';
 import { nodeOfResource } from '../../run/urn';
@@ -42,7 +42,7 @@ interface Awaited {
 interface WatchPorts {
   log: Pick<RunLog, 'emit' | 'hint'>;
   /** Logs the start and the end of each node. */
-  procedure: Pick<Required<Run>, 'started' | 'ended'>;
+  procedure: NodeLog;
   clock: Clock;
   diagnose: (node: NodePlan) => Promise<JoinProgress>;
 }
@@ -101,7 +101,7 @@ export class BuildWatch {
   end(hasSucceeded: boolean): void {
     for (const { node, phase } of [...this.awaited.values()])
       if (hasSucceeded) this.finish(node);
-      else if (phase !== undefined) this.ports.procedure.ended(node.name, 'unfinished', undefined, undefined);
+      else if (phase !== undefined) this.ports.procedure.ended(node.name, 'unfinished');
   }
 
   /** For the error of the update: each machine that has not joined, with what is known about it. */
@@ -125,7 +125,7 @@ export class BuildWatch {
     this.awaited.delete(name);
     this.hasControlPlane ||= role === 'controlplane';
     this.ports.procedure.started(name);
-    this.ports.procedure.ended(name, 'changed', undefined, undefined);
+    this.ports.procedure.ended(name, 'changed');
   }
 
   private report(): void {

@@ -1,6 +1,7 @@
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import type { Ending, Run } from '@prox-ops/operations/procedure/changeNodes';
 import { type Confirmed, type Proposal, type ProposingRun, runProposal } from '../../rollout/commands/frame';
+import { nodeLog } from '../../rollout/node/procedureRun';
 import { CommandError } from '../../run/exit';
 
 export interface ShutdownUnit extends Pick<Proposal, 'command' | 'again'> {
@@ -31,9 +32,8 @@ export async function changeAsUnit<Given extends Omit<ProposingRun, 'signal'>>(
     { ...run, signal: signal ?? new AbortController().signal },
     { confirm: () => Promise.resolve(true), permissions: {}, ...proposal, changes },
     async (confirmed) => {
-      for (const [index, { name: node, from, to }] of changes.entries())
-        log.emit({ type: 'node.started', node, index, of: changes.length, from, to });
-      const started = Date.now();
+      const logged = nodeLog(log, changes, 'finished');
+      for (const { name } of nodes) logged.started(name);
       const procedure: Run = {
         signal,
         ...(isLocked && { isLocked }),
@@ -41,8 +41,7 @@ export async function changeAsUnit<Given extends Omit<ProposingRun, 'signal'>>(
         ended: (_name, _ending, message = '') => void (why = message),
       };
       const ending = (await half(procedure, confirmed)) ?? 'changed';
-      const outcome = ending === 'changed' ? 'finished' : ending;
-      for (const { name: node } of nodes) log.emit({ type: 'node.finished', node, outcome, ms: Date.now() - started });
+      for (const { name } of nodes) logged.ended(name, ending);
       if (ending === 'restored') why = `${why}\nAll nodes are in service again.`;
     },
   );

@@ -1,9 +1,14 @@
+import { blocks } from '@prox-ops/operations/diagnosis/gates';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { stillRequested } from '../methods/nodesInProgress';
+import type { PlanOptions } from '../../../config/planner/planner';
+import { heldNodes } from '../../../config/releases/held';
+import { preflightRequest } from '../../plan/preflightRequest';
+import { readPlan, type FullPlan } from '../../plan/readPlan';
+import { namesInProgress, stillRequested, unfinishedOfBatch } from '../methods/nodesInProgress';
 import { readState } from '../../engine/state/state';
 import { planRoll, type RollPlan } from '../../plan/rollPlan';
 import { compareMachines, readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
-import { tryReadLease } from '../common/lease';
+import { leaseIn, tryReadLease } from '../common/lease';
 
 /** @param acceptUsedIds the run first removes the VMs whose creation was interrupted. */
 type Preview = (replace: string[], acceptUsedIds: boolean) => Promise<RollPlan>;
@@ -37,4 +42,24 @@ async function wasInterrupted(stack: Stack): Promise<boolean> {
   const state = await readState(stack);
   if (state.halfReplacedNodes().length + state.pendingOperations().length > 0) return true;
   return state.isBuilt() && ((await tryReadLease(stack))?.inProgress.length ?? 0) > 0;
+}
+
+/** What `roll` makes of that preview. `plan` and `check --roll` show the same. */
+export async function planAsRoll(
+  stack: Stack,
+  previewed: RollPlan,
+  cluster: RolloutContext,
+  options: PlanOptions,
+): Promise<FullPlan> {
+  const plan = await readPlan(stack, previewed, cluster, { ...options, unfinished: unfinishedOfBatch(cluster) });
+  return { ...plan, held: heldNodes(cluster.config), downNodes: downForLastUpdate(plan, cluster) };
+}
+
+/** The preflight lets a node get its new VM although another one is down, and cannot take its part of the last update. */
+function downForLastUpdate(plan: FullPlan, context: RolloutContext): string[] {
+  const inProgress = namesInProgress(leaseIn(context), context.state.halfReplacedNodes());
+  const { updates = [] } = preflightRequest(plan, context.config);
+  const changes = updates.filter(({ name }) => !inProgress.includes(name));
+  const causes = (context.causes ?? []).filter((cause) => blocks(cause, { command: 'roll', changes }));
+  return [...new Set(causes.flatMap(({ node }) => node ?? []))];
 }

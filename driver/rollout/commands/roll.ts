@@ -1,10 +1,7 @@
-import { blocks } from '@prox-ops/operations/diagnosis/gates';
-import { heldNodes } from '../../../config/releases/held';
 import type { ResourceChange } from '../../engine/pulumi/changes';
 import { clusterPorts } from '../../engine/access/ports';
 import { remainingInRun, nodesLeftOut } from '../../plan/rollPlan';
 import type { PreflightReport } from '../../plan/preflightReport';
-import { preflightRequest } from '../../plan/preflightRequest';
 import { kubernetesIn } from '../../plan/rolloutContext';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { ExitCode, notConfirmed, withExtent } from '../../run/exit';
@@ -14,12 +11,13 @@ import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { refuseFailedReleases } from '../../plan/failedReleases';
 import { leaseIn } from '../common/lease';
 import { copyableNodes, linkableNodes } from '../methods/linkedClones';
-import { readPlan, type FullPlan } from '../../plan/readPlan';
-import { namesInProgress, unfinishedOfBatch } from '../methods/nodesInProgress';
+import type { FullPlan } from '../../plan/readPlan';
+import { namesInProgress } from '../methods/nodesInProgress';
 import { outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
 import { Continuation } from './continuation';
 import { confirmRun, type Proposal } from './frame';
 import { unlessIncomplete } from './incomplete';
+import { planAsRoll } from './previewAsRoll';
 import { rollOut } from './rollOut';
 import { plannedComponents } from '../cluster/talosManifests';
 import type { RollOptions } from '../common/update';
@@ -61,7 +59,8 @@ async function planAndRun(request: Request): Promise<Next> {
   const afterLeftovers = (await revertSettings(pass)) ?? finishBeforeAdoption(pass);
   if (afterLeftovers) return afterLeftovers;
 
-  const plan = await chooseMethods(pass);
+  const plan = await planAsRoll(options.stack, pass.previewed, context, options);
+  options.log.emit({ type: 'run.planned', nodes: [...new Set([...namesOf(plan.nodes), ...nodesLeftOut(plan)])] });
   // A node that turns out to have joined is planned again, like any other.
   if (await finishLateJoins(options, context.state, plan.deletions ?? [])) return options;
   const nothingToDo = await endIfDone(pass, plan);
@@ -83,26 +82,6 @@ async function planAndRun(request: Request): Promise<Next> {
   const confirmed = await confirmRun(options, proposalOf(pass, plan, report));
   if (!confirmed) return stoppedBy(notConfirmed(), options.log);
   return runPlan({ ...pass, options: confirmed }, plan, urgent, deadline);
-}
-
-async function chooseMethods(pass: Pass): Promise<FullPlan> {
-  const { options, context, previewed } = pass;
-  const plan = await readPlan(options.stack, previewed, context, {
-    ...options,
-    unfinished: unfinishedOfBatch(context),
-  });
-  plan.held = heldNodes(context.config);
-  plan.downNodes = downForLastUpdate(pass, plan);
-  options.log.emit({ type: 'run.planned', nodes: [...new Set([...namesOf(plan.nodes), ...nodesLeftOut(plan)])] });
-  return plan;
-}
-
-/** The preflight lets a node get its new VM although another one is down, and cannot take its part of the last update. */
-function downForLastUpdate({ context, inProgress }: Pass, plan: FullPlan): string[] {
-  const { updates = [] } = preflightRequest(plan, context.config);
-  const changes = updates.filter(({ name }) => !inProgress.includes(name));
-  const causes = (context.causes ?? []).filter((cause) => blocks(cause, { command: 'roll', changes }));
-  return [...new Set(causes.flatMap(({ node }) => node ?? []))];
 }
 
 async function endIfDone({ options, context, interruptedVms }: Pass, plan: FullPlan): Promise<Result | undefined> {

@@ -7,13 +7,15 @@ import type { RunLog, RunNode } from '../../run/runLog';
 import type { DataDiskInputs } from '@prox-ops/operations/lifecycle/dataDiskProviders';
 import { DATA_DISK_TYPE } from '../../engine/state/state';
 import { stepText } from '../../show/resourceWords';
+import { nodeLog, type NodeLog } from './procedureRun';
 
 const STEPS = LIFECYCLE.map(({ step }) => step).join('|');
 const NODE_RESOURCE = new RegExp(`^(.+)-(?:identity|vm|config|${STEPS})$`);
 
 /** Logs the phases of each node during an engine update of many nodes. A node is finished after the phase `last`. */
 export class ClusterProgress {
-  private readonly begun = new Map<string, { since: number; tracker: PhaseTracker }>();
+  private readonly logged: NodeLog;
+  private readonly trackers = new Map<string, PhaseTracker>();
   private readonly ended = new Set<string>();
 
   constructor(
@@ -22,7 +24,9 @@ export class ClusterProgress {
     private readonly last: Phase,
     /** Nodes whose data disks existed before the update. */
     private readonly foundDisks: readonly string[] = [],
-  ) {}
+  ) {
+    this.logged = nodeLog(log, nodes, 'finished');
+  }
 
   add(event: EngineEvent): void {
     const metadata = operationOf(event);
@@ -30,7 +34,7 @@ export class ClusterProgress {
     const { name, type } = splitUrn(metadata.urn);
     const node = this.nodes.find((candidate) => candidate.name === NODE_RESOURCE.exec(name)?.[1]);
     const change = node && phaseOf(event);
-    if (change) this.addPhase(node, change);
+    if (change) this.addPhase(node.name, change);
     if (node || !event.resOutputsEvent) return;
     const text = type === DATA_DISK_TYPE ? this.dataDiskText(metadata) : stepText(metadata);
     if (text !== undefined) this.log.progress(text);
@@ -47,26 +51,14 @@ export class ClusterProgress {
     return this.foundDisks.includes(order.node) ? `found ${disk} again` : `created ${disk}`;
   }
 
-  private addPhase(node: RunNode, change: PhaseEvent): void {
-    this.begin(node).note(change);
-    if (change.state === 'failed') this.end(node, 'unfinished');
-    else if (change.state === 'finished' && change.phase === this.last) this.end(node, 'finished');
-  }
-
-  private begin({ name, from, to }: RunNode): PhaseTracker {
-    const known = this.begun.get(name);
-    if (known) return known.tracker;
-    const tracker = new PhaseTracker(name, this.log);
-    const index = this.begun.size;
-    this.begun.set(name, { since: Date.now(), tracker });
-    this.log.emit({ type: 'node.started', node: name, index, of: this.nodes.length, from, to });
-    return tracker;
-  }
-
-  private end({ name }: RunNode, outcome: 'finished' | 'unfinished'): void {
-    if (this.ended.has(name)) return;
+  private addPhase(name: string, change: PhaseEvent): void {
+    this.logged.started(name);
+    const tracker = this.trackers.get(name) ?? new PhaseTracker(name, this.log);
+    this.trackers.set(name, tracker);
+    tracker.note(change);
+    const isOver = change.state === 'failed' || (change.state === 'finished' && change.phase === this.last);
+    if (!isOver || this.ended.has(name)) return;
     this.ended.add(name);
-    const ms = Date.now() - (this.begun.get(name)?.since ?? Date.now());
-    this.log.emit({ type: 'node.finished', node: name, outcome, ms });
+    this.logged.ended(name, change.state === 'failed' ? 'unfinished' : 'changed');
   }
 }

@@ -1,6 +1,8 @@
 import type { InPlaceOptions } from '@prox-ops/operations/lifecycle/nodeSteps';
-import type { Run } from '@prox-ops/operations/procedure/changeNodes';
-import type { RunOutcome, RunNode } from '../../run/events';
+import type { Ending, Run } from '@prox-ops/operations/procedure/changeNodes';
+import type { RunNode } from '../../run/events';
+import type { RunOutcome } from '../../run/outcomes';
+import type { RunLog } from '../../run/runLog';
 import { CommandError, ExitCode } from '../../run/exit';
 import { isLeaseHeldByAnotherRun } from '../common/lease';
 import { keepEvidence } from './evidence';
@@ -13,18 +15,23 @@ import { NOTHING } from '@prox-ops/operations/runtime/contract/permission';
 /** The position of a batch's first node in the run, and the number of all nodes. */
 export type PositionInRun = [index: number, of: number];
 
-/** Connects the procedure to the run's log and Ctrl-C. @param success the outcome of a node that was changed. */
-export function procedureRun(
-  options: NodeUpdateOptions,
-  nodes: (Pick<RunNode, 'name' | 'from' | 'to'> & { changes?: string[] })[],
+type LoggedNode = Pick<RunNode, 'name' | 'from' | 'to'> & { changes?: string[] };
+
+export interface NodeLog {
+  /** Only the first call for a node counts. */
+  started: (node: string) => void;
+  ended: (node: string, ending: Ending, message?: string) => void;
+}
+
+/** Logs the events from which the record of a run is read. @param success the outcome of a node that was changed. */
+export function nodeLog(
+  log: RunLog,
+  nodes: LoggedNode[],
   success: RunOutcome,
   [first, of]: PositionInRun = [0, nodes.length],
-): Required<Run> {
-  const { log, signal } = options;
+): NodeLog {
   const since = new Map<string, number>();
   return {
-    signal,
-    report: (message, node) => log.progress(message, node),
     started: (node) => {
       if (since.has(node)) return;
       const { from, to = '', changes } = nodes.find(({ name }) => name === node) ?? {};
@@ -35,6 +42,21 @@ export function procedureRun(
       const ms = Math.max(0, Date.now() - (since.get(node) ?? Date.now()));
       log.emit({ type: 'node.finished', node, outcome: ending === 'changed' ? success : ending, ms, message });
     },
+  };
+}
+
+/** Connects the procedure to the run's log and Ctrl-C. */
+export function procedureRun(
+  options: NodeUpdateOptions,
+  nodes: LoggedNode[],
+  success: RunOutcome,
+  position?: PositionInRun,
+): Required<Run> {
+  const { log, signal } = options;
+  return {
+    ...nodeLog(log, nodes, success, position),
+    signal,
+    report: (message, node) => log.progress(message, node),
     keepEvidence: (node) => keepEvidence(options, node),
     isLocked: async (error) =>
       (error instanceof CommandError && error.exitCode === ExitCode.held) || (await isLeaseHeldByAnotherRun(options)),

@@ -1,6 +1,7 @@
 import { sum } from 'es-toolkit/math/sum';
 import { counted } from '@prox-ops/operations/runtime/words';
-import { type RunFinishedEvent, isSuccess, type RunOutcome, type LoggedEvent, type RunNode } from '../../run/events';
+import type { RunFinishedEvent, LoggedEvent, RunNode } from '../../run/events';
+import { isSuccess, type RunOutcome } from '../../run/outcomes';
 import { ExitCode } from '../../run/exit';
 import { shownOutcome } from '../direction';
 import { outcomeText, parallelText } from '../text';

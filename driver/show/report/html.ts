@@ -1,5 +1,6 @@
 import { sumBy } from 'es-toolkit/math/sumBy';
-import { isSuccess, type LoggedEvent } from '../../run/events';
+import type { LoggedEvent } from '../../run/events';
+import { isSuccess } from '../../run/outcomes';
 import { duration, fromTo, printable } from '../../run/format';
 import { changedReleases, shownOutcome } from '../direction';
 import { eventText, outcomeText } from '../text';

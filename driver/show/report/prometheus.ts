@@ -1,4 +1,4 @@
-import { OUTCOMES } from '../../run/events';
+import { OUTCOMES } from '../../run/outcomes';
 import type { NodeReport, RunReport } from '../../run/runReport';
 
 interface Sample {

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { counted } from '@prox-ops/operations/runtime/words';
-import { isSuccess, type LoggedEvent } from '../../run/events';
+import type { LoggedEvent } from '../../run/events';
+import { isSuccess } from '../../run/outcomes';
 import type { RunLog } from '../../run/runLog';
 import { duration } from '../../run/format';
 import { changedReleases, shownOutcome } from '../direction';

@@ -6,7 +6,8 @@ import { changedReleases, shownOutcome } from '../direction';
 import { fluxTable } from '../flux';
 import { bytesText, duration } from '../../run/format';
 import { type NodeReport, type ReportFiles, reportOf, type RunReport } from '../../run/runReport';
-import { isSuccess, type LoggedEvent } from '../../run/events';
+import type { LoggedEvent } from '../../run/events';
+import { isSuccess } from '../../run/outcomes';
 import { textTable } from '../table';
 
 interface PhaseGroup {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import type { RunEvent, RunOutcome } from '../../../driver/run/events';
+import type { RunEvent } from '../../../driver/run/events';
+import type { RunOutcome } from '../../../driver/run/outcomes';
 import { failureIn, recordOf } from '../../../driver/run/record';
 
 function started(actions: Record<string, string[] | undefined>, command = 'roll'): RunEvent {

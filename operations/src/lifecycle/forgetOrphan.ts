@@ -9,7 +9,7 @@ import type { PollResult } from '../runtime/time/waiting.js';
 import { expectWithin, type Step } from '../step/step.js';
 import { readNode } from '../node/cordon.js';
 import { tryReadEtcd, removeDeadMember } from '../etcd/etcd.js';
-import { callController, reachTimeout } from '../storageSteps/linstor/guard.js';
+import { callController } from '../storageSteps/linstor/guard.js';
 import { forgetSatellite } from '../storageSteps/linstor/forgetSatellite.js';
 import { forgetKubernetesNode } from './removeNode.js';
 import { named } from '../runtime/words.js';
@@ -48,9 +48,7 @@ async function forgetDeadNode(step: Step): Promise<void> {
 
 /** `linstor node lost` removes a node with all its replicas, even last copies, and does not warn. */
 async function refuseLastCopies(step: Step, linstor: Linstor): Promise<void> {
-  const [nodes, resources] = await callController(step, reachTimeout(step), () =>
-    Promise.all([linstor.nodes(), linstor.resources()]),
-  );
+  const [nodes, resources] = await callController(step, () => Promise.all([linstor.nodes(), linstor.resources()]));
   const last = lastCopies(nodes, resources, step.node.name);
   if (last.length === 0) return;
   throw new PreconditionFailed({

@@ -179,25 +179,6 @@ export interface VolumeCopies extends Identity {
   copiesPerPiece?: number;
 }
 
-/** A pod matches if it has any of these labels. */
-export type PodLabels = Readonly<Record<string, RegExp>>;
-
-/** The objects by which a storage system is recognized in Kubernetes. `parts.ts` has the list of these declarations. */
-export interface StorageParts {
-  /** The CSI drivers whose volumes its backend checks. */
-  drivers: RegExp;
-  /** Its own pods. The directories that they mount are not checked as an application's data. */
-  pods: PodLabels;
-  /** Pods that it binds to their node, and recreates when the node is back. */
-  daemons?: PodLabels;
-  /** Pods whose budget it changes after the cordon, if the data allows that. See `StorageSystem.drainHold`. */
-  guardedPods?: PodLabels;
-  /** The names of the budgets that it deletes once none of its volumes is attached. */
-  budgetsWhileAttached?: readonly string[];
-  /** The names under which it writes labels and annotations of nodes. */
-  fieldManagers?: RegExp;
-}
-
 /** Daemons that are bound to their nodes, and without whose majority all volumes of a system stop. */
 export interface Quorum {
   /** Like `Ceph cluster rook-ceph/rook-ceph`. */
@@ -268,7 +249,7 @@ export interface StorageSource {
 
 /**
  * Reads what only one kind of storage needs. To support another one, add a file here and name it in `guard.ts`,
- * and its `StorageParts` in `parts.ts`.
+ * and add its row to `parts.ts`.
  * @param idle see `readIdlePods`. @returns undefined if it is not in use.
  * @throws when the API does not answer: unknown counts as unsafe.
  */

@@ -1,9 +1,7 @@
-import type { StorageBackend, StorageParts } from './backend.js';
+import type { StorageBackend } from './backend.js';
 import { volumeHasData, identityOf, podsOfNode } from '../workloads/objects.js';
 
 const DRIVER = 'io.openebs.csi-mayastor';
-
-export const mayastorParts: StorageParts = { drivers: /^io\.openebs\.csi-mayastor$/, pods: { app: /^io-engine$/ } };
 
 /** Only Mayastor's own API knows where its replicas are. A node that runs its io-engine may have the last one of any volume. */
 export const mayastor: StorageBackend = (_, cluster) => ({

@@ -1,11 +1,54 @@
 import type { Budget, Pod } from '../clients/kubernetesObjects.js';
-import type { PodLabels, StorageParts } from './backend.js';
-import { linstorParts } from './linstor/parts.js';
-import { longhornParts } from './longhorn/parts.js';
-import { mayastorParts } from './mayastor.js';
-import { rookCephParts } from './rookCeph/parts.js';
 
-const PARTS: readonly StorageParts[] = [linstorParts, longhornParts, rookCephParts, mayastorParts];
+/** A pod matches if it has any of these labels. */
+type PodLabels = Readonly<Record<string, RegExp>>;
+
+/** The objects by which a storage system is recognized in Kubernetes. */
+interface StorageParts {
+  /** The CSI drivers whose volumes its backend checks. */
+  drivers: RegExp;
+  /** Its own pods. The directories that they mount are not checked as an application's data. */
+  pods: PodLabels;
+  /** Pods that it binds to their node, and recreates when the node is back. */
+  daemons?: PodLabels;
+  /** Pods whose budget it changes after the cordon, if the data allows that. See `StorageSystem.drainHold`. */
+  guardedPods?: PodLabels;
+  /** The names of the budgets that it deletes once none of its volumes is attached. */
+  budgetsWhileAttached?: readonly string[];
+  /** The names under which it writes labels and annotations of nodes. */
+  fieldManagers?: RegExp;
+}
+
+const PARTS: readonly StorageParts[] = [
+  // LINSTOR
+  {
+    drivers: /^linstor\.csi\.linbit\.com$/,
+    pods: { 'app.kubernetes.io/component': /^linstor-/ },
+  },
+  // Longhorn
+  {
+    drivers: /^driver\.longhorn\.io$/,
+    pods: {
+      app: /^longhorn-/,
+      'longhorn.io/component': /./,
+      'longhorn.io/managed-by': /./,
+      'recurring-job.longhorn.io': /./,
+    },
+    daemons: { 'longhorn.io/component': /^instance-manager$/ },
+    guardedPods: { 'longhorn.io/component': /^instance-manager$/ },
+    budgetsWhileAttached: ['csi-attacher', 'csi-provisioner'],
+    fieldManagers: /^longhorn/i,
+  },
+  // Rook-Ceph
+  {
+    drivers: /\.csi\.ceph\.com$/,
+    pods: { app: /^rook-(ceph-|discover$)|^csi-(rbd|cephfs)|\.csi\.ceph\.com-(ctrl|node)plugin/ },
+    daemons: { app: /^rook-ceph-(mon|osd|crashcollector|exporter)/ },
+    guardedPods: { app: /^rook-ceph-osd$/ },
+  },
+  // Mayastor
+  { drivers: /^io\.openebs\.csi-mayastor$/, pods: { app: /^io-engine$/ } },
+];
 
 /** Whether a backend checks the volumes of this CSI driver. */
 export function hasBackend(driver: string): boolean {

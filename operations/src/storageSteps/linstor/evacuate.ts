@@ -17,7 +17,7 @@ import type { Step } from '../../step/step.js';
 import { LINSTOR, LinstorSystem } from '../../storage/linstor/linstor.js';
 import { EvacuationWatch, requestEvacuation } from './evacuationWatch.js';
 import { keptSystems } from '../keptStorage.js';
-import { errorsOf, waitForLinstor, LINSTOR_POLL, callController, reachTimeout, refuseEvicted } from './guard.js';
+import { errorsOf, waitForLinstor, LINSTOR_POLL, callController, refuseEvicted } from './guard.js';
 import { closeToReplicas } from './target.js';
 import { waitUntilSettled } from './join.js';
 import { batchOf } from '../../step/batch.js';
@@ -72,7 +72,7 @@ export async function evacuateNode(step: Step): Promise<void> {
  * time, and their checks would fail on it. @throws PreconditionFailed when any resource is left, guarded or not.
  */
 async function assertNothingLeft(step: Step, linstor: Linstor): Promise<void> {
-  const resources = await callController(step, reachTimeout(step), () => linstor.resources());
+  const resources = await callController(step, () => linstor.resources());
   const left = resources.filter(({ node_name }) => sameName(node_name, step.node.name)).map(({ name }) => name);
   if (left.length === 0) return;
   throw new PreconditionFailed({
@@ -125,9 +125,7 @@ async function refuseUnplaced(step: Step, linstor: Linstor, entries: LinstorEntr
     (entry) => entry.severity === 'warning' && entry.number === LINSTOR_CODES.notEvacuating,
   );
   if (staying.length === 0) return;
-  const [nodes, resources] = await callController(step, reachTimeout(step), () =>
-    Promise.all([linstor.nodes(), linstor.resources()]),
-  );
+  const [nodes, resources] = await callController(step, () => Promise.all([linstor.nodes(), linstor.resources()]));
   const pools = guardedPools(step.settings);
   const guarded = replicasToMove({ nodes, resources }, step.node.name, pools).map(({ name }) => name);
   const unguarded = resources.filter(

@@ -5,7 +5,7 @@ import type { PollResult } from '../../runtime/time/waiting.js';
 import { ended, named } from '../../runtime/words.js';
 import { expectWithin, type Step } from '../../step/step.js';
 import { isDiskful, sameName } from '../../storage/linstor/rules.js';
-import { callController, guardedLinstor, LINSTOR_POLL, reachTimeout } from './guard.js';
+import { callController, guardedLinstor, LINSTOR_POLL } from './guard.js';
 
 /** Seconds for LINSTOR to notice that a satellite is gone. */
 const SATELLITE_GONE = 120;
@@ -17,12 +17,12 @@ export async function forgetSatellite(
 ): Promise<void> {
   const linstor = guardedLinstor(step);
   if (!linstor) return;
-  const node = await callController(step, reachTimeout(step), () => linstor.node(step.node.name));
+  const node = await callController(step, () => linstor.node(step.node.name));
   if (!node) return;
   await refuse(step, linstor);
   await waitUntilSatelliteOffline(step, linstor);
   const entries = await fenced(step, () => linstor.lose(step.node.name));
-  const left = await callController(step, reachTimeout(step), () => linstor.node(step.node.name));
+  const left = await callController(step, () => linstor.node(step.node.name));
   if (left)
     throw new PreconditionFailed({
       message: `LINSTOR did not remove the node ${step.node.name}: ${ended(answerText(entries))}`,
@@ -32,7 +32,7 @@ export async function forgetSatellite(
 
 /** `linstor node lost` removes a node with all its replicas, even last copies, and does not warn. */
 export async function refuseReplicas(step: Step, linstor: Linstor): Promise<void> {
-  const resources = await callController(step, reachTimeout(step), () => linstor.resources());
+  const resources = await callController(step, () => linstor.resources());
   const held = resources.filter((resource) => sameName(resource.node_name, step.node.name) && isDiskful(resource));
   if (held.length === 0) return;
   const message = `The LINSTOR node ${step.node.name} still has a replica of ${named(held.map(({ name }) => name))}.`;

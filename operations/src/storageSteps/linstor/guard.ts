@@ -22,12 +22,12 @@ export function guardedLinstor(step: Step): Linstor | undefined {
 /** See `StorageSource`. @throws PreconditionFailed when the controller does not answer for `seconds`. */
 export async function viewFor(step: Step, seconds = reachTimeout(step)): ReturnType<StorageSource['linstor']> {
   const linstor = guardedLinstor(step);
-  if (linstor) return await callController(step, seconds, () => readView(linstor));
+  if (linstor) return await callController(step, () => readView(linstor), seconds);
   return step.settings.linstorGuardEnabled ? 'unconfigured' : 'ignored';
 }
 
 /** Seconds to wait for a controller that does not answer. After that the node counts as unsafe to delete. */
-export function reachTimeout(step: Step): number {
+function reachTimeout(step: Step): number {
   return step.settings.linstorReachTimeout ?? DEFAULT_SETTINGS.linstorReachTimeout;
 }
 
@@ -35,7 +35,7 @@ export function reachTimeout(step: Step): number {
  * Calls the controller and retries while it does not answer: the drain may have just moved its pod.
  * @throws PreconditionFailed when it does not answer for `seconds`.
  */
-export function callController<T>(step: Step, seconds: number, ask: () => Promise<T>): Promise<T> {
+export function callController<T>(step: Step, ask: () => Promise<T>, seconds = reachTimeout(step)): Promise<T> {
   const look = async (): Promise<PollResult<T>> => ({ done: await ask() });
   const silent = onError([LinstorUnreachable], (error) => ({ waiting: messageOf(error) }));
   return waitFor<T>(step, {

@@ -1,18 +1,10 @@
 import { answerText, type Linstor } from '../../clients/linstor/client.js';
-import { readSatellites, readView, wantedPlaces } from '../../storage/linstor/placement.js';
-import {
-  faults,
-  hasFlag,
-  isLeftover,
-  leftToSync,
-  nodeFaults,
-  placeCounts,
-  unsettled,
-} from '../../storage/linstor/rules.js';
+import { readSatellites } from '../../storage/linstor/placement.js';
+import { faults, hasFlag, isLeftover, leftToSync, nodeFaults, unsettled } from '../../storage/linstor/rules.js';
 import { listed, messageOf, PreconditionFailed } from '../../runtime/errors.js';
 import type { PollResult } from '../../runtime/time/waiting.js';
 import { StoppedWaiting, type Step } from '../../step/step.js';
-import { waitForLinstor, guardedLinstor, callController, reachTimeout, refuseEvicted } from './guard.js';
+import { waitForLinstor, guardedLinstor, callController, refuseEvicted } from './guard.js';
 import { forgetSatellite } from './forgetSatellite.js';
 import { LINSTOR } from '../../storage/linstor/linstor.js';
 import { waitForPools } from './pools.js';
@@ -22,7 +14,7 @@ import { absentNodes, excusedNodes } from '../../node/brokenNodes.js';
 import { Downloads } from '../../node/downloads.js';
 import { fenced, requireLease, recordProgress } from '../../lease/rolloutLease.js';
 import { counted, ended } from '../../runtime/words.js';
-import { replaceLostReplicas } from './lostNode.js';
+import { readLostReplicas, replaceLostReplicas } from './lostNode.js';
 
 /** Milliseconds that a fault may last while nothing moves. After that LINSTOR will not repair it without help. */
 const FAULTY_AT_REST = 60_000;
@@ -73,7 +65,7 @@ export async function rejoinLinstor(step: Step, pendingRestore: boolean): Promis
     if (progress?.evacuated) await forgetUnlessOnline(step, linstor);
     return { linstor: 'no satellite' };
   }
-  const node = await callController(step, reachTimeout(step), () => linstor.node(step.node.name));
+  const node = await callController(step, () => linstor.node(step.node.name));
   if (node) refuseEvicted(node);
   const flagged = node !== undefined && hasFlag(node, 'EVACUATE');
   if (flagged && !progress?.evacuated)
@@ -106,7 +98,7 @@ export async function rejoinLinstor(step: Step, pendingRestore: boolean): Promis
  * there without a disk, Piraeus registers it again.
  */
 async function forgetUnlessOnline(step: Step, linstor: Linstor): Promise<void> {
-  const node = await callController(step, reachTimeout(step), () => linstor.node(step.node.name));
+  const node = await callController(step, () => linstor.node(step.node.name));
   if (node?.connection_status !== 'ONLINE') await forgetSatellite(step);
 }
 
@@ -137,7 +129,7 @@ async function waitForSatellite(step: Step, linstor: Linstor): Promise<boolean> 
 /** Cancels the evacuation and checks that the flag is gone. Replicas that already move still finish. */
 async function restoreNode(step: Step, linstor: Linstor): Promise<void> {
   const entries = await fenced(step, () => linstor.restore(step.node.name));
-  const node = await callController(step, reachTimeout(step), () => linstor.node(step.node.name));
+  const node = await callController(step, () => linstor.node(step.node.name));
   if (node && hasFlag(node, 'EVACUATE', 'EVICTED')) {
     const message = `LINSTOR did not end the evacuation: the node still has the flags ${node.flags?.join(', ')} (LINSTOR answered: ${answerText(entries)}).`;
     const fix = `end it yourself: linstor node restore ${step.node.name}`;
@@ -170,15 +162,9 @@ export async function undoEvacuation(step: Step): Promise<string> {
 
 /** @throws PreconditionFailed when a resource has fewer replicas than before the replacement. */
 async function assertReplicaCounts(step: Step, linstor: Linstor, before: Record<string, number>): Promise<void> {
-  if (Object.keys(before).length === 0) return;
-  const view = await callController(step, reachTimeout(step), () => readView(linstor));
-  const now = placeCounts(view.resources);
-  const lost = Object.entries(before).flatMap(([name, count]) => {
-    // Not lost: the resource was deleted meanwhile, or LINSTOR removed replicas beyond the group's count.
-    if (!view.definitions.some((definition) => definition.name === name)) return [];
-    const wanted = Math.min(count, wantedPlaces(view, name) ?? count);
-    return (now[name] ?? 0) < wanted ? [`${name} has ${now[name] ?? 0} of ${counted(wanted, 'replica')}`] : [];
-  });
+  const lost = (await readLostReplicas(step, linstor, before)).map(
+    ({ name, has, wanted }) => `${name} has ${has} of ${counted(wanted, 'replica')}`,
+  );
   if (lost.length === 0) return;
   const fix =
     'free space in a pool or add a node. To see why LINSTOR places none: linstor resource create --auto-place +1 RESOURCE';

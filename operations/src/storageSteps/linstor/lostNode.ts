@@ -7,7 +7,7 @@ import type { Step } from '../../step/step.js';
 import { lostNodeFindings } from '../../storage/linstor/findings.js';
 import { type LinstorView, readView, wantedPlaces } from '../../storage/linstor/placement.js';
 import { diskfulOn, placeCounts } from '../../storage/linstor/rules.js';
-import { errorsOf, callController, reachTimeout } from './guard.js';
+import { errorsOf, callController } from './guard.js';
 import { addOnOtherHost } from './otherHosts.js';
 
 /**
@@ -27,17 +27,30 @@ export async function forgetLostNode(step: Step, linstor: Linstor, view: Linstor
   step.report(`LINSTOR has forgotten the node and its ${counted(length, 'replica')}, which other nodes have, too`);
 }
 
+/** The resources with fewer replicas than before. Not one that was deleted, or that LINSTOR has cut to its group's count. */
+export async function readLostReplicas(
+  step: Step,
+  linstor: Linstor,
+  before: Record<string, number>,
+): Promise<{ name: string; has: number; wanted: number }[]> {
+  const view = await callController(step, () => readView(linstor));
+  const now = placeCounts(view.resources);
+  return view.definitions
+    .map(({ name }) => ({
+      name,
+      has: now[name] ?? 0,
+      wanted: Math.min(before[name] ?? 0, wantedPlaces(view, name) ?? Infinity),
+    }))
+    .filter(({ has, wanted }) => has < wanted);
+}
+
 /**
  * Gives each resource as many replicas as it had before the node left, however they were lost. Safe to repeat. The join
  * compares the counts afterwards.
  */
 export async function replaceLostReplicas(step: Step, linstor: Linstor, before: Record<string, number>): Promise<void> {
-  const view = await callController(step, reachTimeout(step), () => readView(linstor));
-  const now = placeCounts(view.resources);
-  for (const { name } of view.definitions) {
-    const wanted = Math.min(before[name] ?? 0, wantedPlaces(view, name) ?? Infinity);
-    let missing = wanted - (now[name] ?? 0);
-    if (missing <= 0) continue;
+  for (const { name, has, wanted } of await readLostReplicas(step, linstor, before)) {
+    let missing = wanted - has;
     while (missing > 0 && (await addOnOtherHost(step, linstor, name))) missing -= 1;
     const errors = missing > 0 ? errorsOf(await fenced(step, () => linstor.autoplace(name, wanted))) : [];
     step.report(

@@ -11,7 +11,7 @@ import { nodesWithPoolFor, readView, wantedPlaces, type LinstorView } from '../.
 import { diskfulOf, diskfulOn, hasFlag, isDrbd, isUpToDate, LEAVING, leftToSync } from '../../storage/linstor/rules.js';
 import { readNodeHosts } from '../../vm/nodeHosts.js';
 import { holdSettings } from '../storageSettings.js';
-import { errorsOf, callController, reachTimeout, waitForLinstor } from './guard.js';
+import { errorsOf, callController, waitForLinstor } from './guard.js';
 
 /*
  * LINSTOR does not know which nodes share a host, and an evacuation takes only one list of targets for all of its volumes. So
@@ -30,7 +30,7 @@ interface Choice {
  * @throws LinstorUnreachable if a request gets no answer. LINSTOR may still carry it out.
  */
 export async function placeOnOtherHosts(step: Step, linstor: Linstor): Promise<void> {
-  const view = await callController(step, reachTimeout(step), () => readView(linstor));
+  const view = await callController(step, () => readView(linstor));
   const leaving = diskfulOn(view.resources, step.node.name).filter((replica) => needsSuccessor(view, replica));
   const choices = leaving.map(({ name }) => choiceOf(view, name, step.node.name));
   const hosts = await hostsFor(step, choices);
@@ -52,7 +52,7 @@ export async function placeOnOtherHosts(step: Step, linstor: Linstor): Promise<v
 
 /** Adds a replica in place of a lost one, on a host without any. @returns false if LINSTOR must, or may, choose alone. */
 export async function addOnOtherHost(step: Step, linstor: Linstor, resource: string): Promise<boolean> {
-  const choice = choiceOf(await callController(step, reachTimeout(step), () => readView(linstor)), resource);
+  const choice = choiceOf(await callController(step, () => readView(linstor)), resource);
   const apart = apartFrom(choice.holders, choice.candidates, await hostsFor(step, [choice]));
   if (apart.length === 0 || apart.length === choice.candidates.length) return false;
   return placeAmong(step, linstor, resource, choice.holders.length + 1, apart);

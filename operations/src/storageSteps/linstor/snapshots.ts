@@ -25,7 +25,7 @@ import {
   type SnapshotCopy,
 } from '../../storage/linstor/snapshots.js';
 import { holdSettings } from '../storageSettings.js';
-import { errorsOf, callController, reachTimeout, waitForLinstor } from './guard.js';
+import { errorsOf, callController, waitForLinstor } from './guard.js';
 import { refuseBlockers } from '../../runtime/findings/finding.js';
 import { snapshotFindings } from '../../storage/linstor/snapshotFindings.js';
 
@@ -51,7 +51,7 @@ export async function copySnapshots(step: Step, linstor: Linstor, before: Linsto
 
 /** Call before each request to evacuate: the first snapshot may have been taken since the last one. */
 export async function keepSnapshotsInPlace(step: Step, linstor: Linstor): Promise<void> {
-  const [snapshots, restVersion] = await callController(step, reachTimeout(step), () =>
+  const [snapshots, restVersion] = await callController(step, () =>
     Promise.all([linstor.snapshots(), linstor.restVersion()]),
   );
   if (snapshots.length > 0 && hasRestVersion(restVersion, COPIES_SNAPSHOTS))

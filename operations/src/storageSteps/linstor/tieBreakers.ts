@@ -6,7 +6,7 @@ import type { Step } from '../../step/step.js';
 import { readView } from '../../storage/linstor/placement.js';
 import { placesForTieBreaker, TIE_BREAKERS } from '../../storage/linstor/protection.js';
 import { sameName } from '../../storage/linstor/rules.js';
-import { errorsOf, callController, reachTimeout } from './guard.js';
+import { errorsOf, callController } from './guard.js';
 
 const NUDGE = 'Aux/prox-ops.io/nudge';
 
@@ -26,7 +26,7 @@ export function searchForTieBreaker({ props }: LinstorDefinition): Parameters<Li
  * it starts no new search, so the quorum would stay off.
  */
 export async function returnTieBreakers(step: Step, linstor: Linstor): Promise<void> {
-  const view = await callController(step, reachTimeout(step), () => readView(linstor));
+  const view = await callController(step, () => readView(linstor));
   const own = view.nodes.filter(({ name }) => sameName(name, step.node.name));
   const lacking = view.definitions.filter((definition) => placesForTieBreaker(view, definition, own).length > 0);
   for (const definition of lacking) {

@@ -3,8 +3,6 @@ import { type ClusterState, nodeState } from '@prox-ops/operations/node/status';
 import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
 import { valueOf } from '@prox-ops/operations/runtime/read';
 import type { Schematics } from '@prox-ops/operations/preflight/rules/versions/installed';
-import { LinstorError, LinstorUnreachable } from '@prox-ops/operations/clients/linstor/client';
-import { onError } from '@prox-ops/operations/runtime/errors';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { faults } from '@prox-ops/operations/storage/linstor/rules';
 import { planCluster, type NodePlan } from '../../config/plan';
@@ -44,18 +42,10 @@ export async function stackStatus(view: StackView): Promise<StackStatus & WithVa
   const { stack } = view;
   const { config } = await view.configAndState();
   const { nodes } = planCluster(config);
-  const { linstor } = (await view.cluster()).session;
-  let linstorTrouble: string | undefined;
-  const noteWhy = onError([LinstorUnreachable, LinstorError], ({ message }): undefined => {
-    linstorTrouble = message;
-  });
-  const [{ sides, facts, ...compared }, replicas] = await Promise.all([
-    clusterPorts(stack)
-      .provideTalosctl()
-      .then(() => compareNow(view, 'all')),
-    linstor?.resources().catch(noteWhy),
-  ]);
-  const { kubernetes, lease } = facts;
+  await clusterPorts(stack).provideTalosctl();
+  const { sides, facts, ...compared } = await compareNow(view, 'all');
+  const { kubernetes, lease, linstor } = facts;
+  const replicas = valueOf(linstor)?.resources;
   const cluster = { nodes: (valueOf(kubernetes) ?? []).map(nodeState), ...(lease && { lease }) };
   const state = { ...cluster, ...(replicas && { faulty: faults(replicas) }) };
   const installed = Object.fromEntries(
@@ -83,7 +73,7 @@ export async function stackStatus(view: StackView): Promise<StackStatus & WithVa
     held: heldNodes(config),
     failedReleases,
     withoutVm,
-    linstorTrouble,
+    linstorTrouble: linstor && 'trouble' in linstor ? linstor.trouble : undefined,
   };
 }
 

@@ -1,8 +1,8 @@
 import { haveSameDifference } from '@prox-ops/operations/runtime/findings/difference';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
+import { stopsRollouts } from '@prox-ops/operations/diagnosis/gates';
 import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import type { ClusterState } from '@prox-ops/operations/node/status';
-import { listed } from '@prox-ops/operations/runtime/errors';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { ended, named } from '@prox-ops/operations/runtime/words';
 import { type NodePlan, planCluster } from '../../../config/plan';
@@ -128,7 +128,7 @@ export function statusText(status: StackStatus, situation: SituationFinding | un
   });
   const table = textTable(['node', 'role', 'state', 'Talos', 'wanted', 'kubelet'], rows);
   const isIdle = !situation && !state.lease?.holder && !causes.some(hidesNodes);
-  const next = isIdle && edits.length > 0 ? [rollLine(edits)] : [];
+  const next = isIdle && edits.length > 0 && !causes.some(stopsRollouts) ? [rollLine(edits)] : [];
   const unnamed = status.manualChanges.filter(
     (one) => !one.cause && !causes.some((cause) => haveSameDifference(cause, one)),
   );
@@ -144,7 +144,6 @@ export function statusText(status: StackStatus, situation: SituationFinding | un
     ...warningLines(unnamed),
     ...kept,
     rollout,
-    ...storageLines(status),
   ].join('\n');
 }
 
@@ -173,12 +172,6 @@ function whyUnread({ unread, proxmoxTrouble, causes = [] }: StackStatus): string
   if (unread.every(isExplained)) return unreadText(unread);
   if (proxmoxTrouble === undefined) return `${unreadText(unread)} To see why: ${proxOps('verify')}`;
   return `No VM could be compared with the stack file: ${ended(proxmoxTrouble)} To see what to do: ${proxOps('plan')}`;
-}
-
-function storageLines({ state: { faulty }, linstorTrouble }: StackStatus): string[] {
-  if (linstorTrouble !== undefined) return [`The controller of LINSTOR does not answer: ${ended(linstorTrouble)}`];
-  if (faulty === undefined) return [];
-  return [faulty.length === 0 ? 'LINSTOR reports no fault.' : `LINSTOR reports faults: ${ended(listed(faulty, 4))}`];
 }
 
 function nodeText(node: ClusterState['nodes'][number] | undefined): string {

@@ -31,6 +31,7 @@ const TOPICS: Record<SystemLayer, Finding['topic']> = {
   talos: 'node',
   etcd: 'etcd',
   kubernetes: 'node',
+  storage: 'storage',
 };
 
 export function diagnosed(cause: Diagnosed['cause'], { because, ...details }: RowDetails): Diagnosed {

@@ -5,6 +5,7 @@ import { hasLeader } from '../cluster/etcdView.js';
 import { pressuresOn } from '../cluster/nodes.js';
 import type { NodeDifference } from '../runtime/findings/difference.js';
 import { type UnreadFact, valueOf } from '../runtime/read.js';
+import { leftoverSatellites, replicaCauses, satelliteCauses, silentController } from '../storage/linstor/causes.js';
 import { type Diagnosed, diagnosed, type NodeCause } from './cause.js';
 import { type ClusterKind, LAYERS, type NodeKind, type CauseKind } from '../runtime/findings/causeKinds.js';
 import { CLUSTER_ROWS, quotaOf, refusedForTime } from './clusterRows.js';
@@ -58,7 +59,25 @@ export function causesOf(facts: DiagnosisFacts): Diagnosed[] {
   return inOrder(facts, [
     ...ofCluster,
     ...ofNodes.map((cause) => (next && needsApi(cause) ? { ...cause, next } : cause)),
+    ...ofLinstor(facts, ofNodes),
   ]);
+}
+
+/** A node that is down or out of service explains its satellite and its replicas. */
+function ofLinstor(facts: DiagnosisFacts, ofNodes: Diagnosed[]): Diagnosed[] {
+  const { linstor, kubernetes, nodes } = facts;
+  if (!linstor || !('value' in kubernetes)) return [];
+  if (!('value' in linstor)) return [silentController(linstor.trouble)];
+  const away = [
+    ...nodes.flatMap(({ member }) => (member.isOut ? member.name : [])),
+    ...kubernetes.value.flatMap((node) => (holds(node, 'Ready') ? [] : node.metadata.name)),
+    ...ofNodes.flatMap(({ cause }) => (cause.isDown ? (cause.node ?? []) : [])),
+  ];
+  return [
+    ...satelliteCauses(linstor.value, away),
+    ...replicaCauses(linstor.value, away).filter(({ cause }) => cause.kind !== 'satellite offline'),
+    ...leftoverSatellites(linstor.value, away),
+  ];
 }
 
 /** Until these are put right, the advice for a node is wrong or is refused. */

@@ -7,6 +7,7 @@ import { type EtcdView, memberAt } from '../cluster/etcdView.js';
 import type { NodeTarget } from '../runtime/contract/contract.js';
 import type { FindingWith } from '../runtime/findings/finding.js';
 import { type Read, valueOf } from '../runtime/read.js';
+import type { Satellites } from '../storage/linstor/rules.js';
 import type { RolloutLease } from '../lease/leaseRecord.js';
 import { isOutside, type UnmetCondition } from './unmetCondition.js';
 import type { VmDisks } from './vmDisks.js';
@@ -82,6 +83,8 @@ export interface DiagnosisFacts {
   /** Its `status` is 401 if an API server runs, and refuses our credentials. */
   kubernetes: Read<Node[]>;
   lease?: RolloutLease | undefined;
+  /** Absent: it was not asked, or the cluster has no LINSTOR. */
+  linstor?: Read<Satellites> | undefined;
   /** Bytes. Absent: the default of etcd. */
   etcdQuota?: number | undefined;
   /** The day on which our client certificates have expired, by the clock of this machine. */
@@ -110,14 +113,14 @@ export interface NewerRelease {
 }
 
 /** What a caller has read already. */
-export interface Lists extends Pick<DiagnosisFacts, 'proxmox' | 'kubernetes' | 'lease'> {
+export interface Lists extends Pick<DiagnosisFacts, 'proxmox' | 'kubernetes' | 'lease' | 'linstor'> {
   etcd?: Read<EtcdView> | undefined;
   apiServers?: Finding[] | undefined;
 }
 
 /** The facts that those lists have about these nodes. Pure. */
 export function listedFacts(lists: Lists, members: Member[]): DiagnosisFacts {
-  const { proxmox, kubernetes, lease, etcd, apiServers = [] } = lists;
+  const { proxmox, kubernetes, lease, linstor, etcd, apiServers = [] } = lists;
   const nodes = members.map((given): NodeFacts => {
     const isJoining = given.isNew === true && (given.role === 'worker' || 'value' in kubernetes);
     const isOut = isJoining || lease?.inProgress.some(({ node }) => node === given.name);
@@ -126,7 +129,7 @@ export function listedFacts(lists: Lists, members: Member[]): DiagnosisFacts {
     const { found: apiServer } = apiServers.find(({ node }) => node === member.name) ?? {};
     return { member, apiServer, ...(etcd && { etcd: statusIn(etcd, member) }) };
   });
-  return { proxmox, kubernetes, lease, nodes };
+  return { proxmox, kubernetes, lease, linstor, nodes };
 }
 
 function statusIn(etcd: Read<EtcdView>, { name, address }: Member): Read<EtcdStatus> {

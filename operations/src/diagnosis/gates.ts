@@ -33,6 +33,8 @@ interface Gate {
   lacks?: ChangeRequirement[];
   /** What it blocks on the other nodes, unless its own node goes first. */
   others?: 'changes' | 'drains';
+  /** The rules about storage block each drain for it. Only they know which copies a run may have offline. */
+  stopsDrains?: true;
   /** `rollout.acceptMissing` may name its node. */
   isAcceptable?: true;
   /** If it blocks its own node, the advice of all other findings would mislead. */
@@ -48,6 +50,7 @@ const MANUAL_CHANGE = 'changed-by-hand';
 const DRAINS: Command[] = ['roll', 'reboot', 'rollback', 'host drain'];
 const always = (...commands: Command[]): Gate => ({ all: commands });
 const NO_PROXMOX: Gate = { all: ['roll', 'host drain'], lacks: ['deletion'] };
+const OF_STORAGE: Gate = { stopsDrains: true };
 const NO_QUORUM: Gate = { all: ['roll'], lacks: ['new vm'] };
 
 /** A new VM is a repair, so nothing that gives the node one is blocked. */
@@ -138,7 +141,21 @@ export const GATES: Record<CauseKind, Gate> = {
   'leftover node': BROKEN,
   'not ready': BROKEN,
   pressure: BROKEN,
+  'linstor silent': OF_STORAGE,
+  'satellite offline': OF_STORAGE,
+  'satellite flagged': OF_STORAGE,
+  'satellite leftover': {},
+  'split brain': OF_STORAGE,
+  'replicas disconnected': OF_STORAGE,
+  'replicas syncing': OF_STORAGE,
+  'replica failed': OF_STORAGE,
 };
+
+/** Whether `roll` is refused, whichever node goes first. */
+export function stopsRollouts({ cause }: Diagnosed): boolean {
+  const { all = [], stopsDrains = false } = GATES[cause.kind];
+  return stopsDrains || all.includes('roll');
+}
 
 /** A change of one node. A command that has not read its plan yet knows only the name. */
 export interface GatedChange {

@@ -12,6 +12,7 @@ import { isBroken } from '../cluster/nodes.js';
 import { isUnreachable } from '../cluster/unreachableNodes.js';
 import { readLeaseRecord } from '../lease/leaseRecord.js';
 import { tryRead, type Read, unknownOf, valueOf } from '../runtime/read.js';
+import { readView } from '../storage/linstor/placement.js';
 import { type LossSettings, readBrokenCopies } from './brokenCopies.js';
 import {
   type DiagnosisFacts,
@@ -69,6 +70,7 @@ export async function readFacts(
   const lists = { ...known, proxmox, ...cluster };
   const all = [...members, ...leftovers(lists, expected)];
   const facts = { ...listedFacts(lists, all), etcdQuota, expiredOn, etcdSnapshot };
+  const linstor = known.linstor ?? readLinstor(view, lists);
   const installations = await expected.installations?.(lists);
   await fewAtOnce(facts.nodes, async (node) => {
     const { member } = node;
@@ -99,7 +101,7 @@ export async function readFacts(
       node.reportedAddress ??= await leasedAddress(clients, facts, member);
   });
   await readCopies(view, facts, expected);
-  return facts;
+  return { ...facts, linstor: await linstor };
 }
 
 /** The same for a step. It has no state, so its nodes are those that Kubernetes, etcd and Proxmox list. Never throws. */
@@ -116,6 +118,12 @@ export async function readListedFacts(
   const lists = { kubernetes, etcd, proxmox, apiServers };
   const members = listedMembers(lists, settings.goneNodes);
   return readFacts(view, { members, settings, leaseNamespace: settings.leaseNamespace }, lists);
+}
+
+/** Its controller is a pod, so it is not asked while Kubernetes is down. */
+async function readLinstor(view: ClusterView, { kubernetes }: Lists): Promise<Lists['linstor']> {
+  const { linstor } = view.session;
+  return linstor && 'value' in kubernetes ? tryRead(() => view.once(readView, linstor)) : undefined;
 }
 
 /** A machine that is off has another way out than a replacement. */

@@ -87,9 +87,9 @@ export interface NoCluster {
 }
 
 /** What the diagnosis need not read again. */
-export function listsOf({ kubernetes, etcd, proxmox, apiServers }: ClusterSnapshot): Lists {
+export function listsOf({ kubernetes, etcd, proxmox, apiServers, linstor }: ClusterSnapshot): Lists {
   const nodes = 'value' in kubernetes ? { value: kubernetes.value.nodes } : kubernetes;
-  return { kubernetes: nodes, lease: valueOf(kubernetes)?.lease, etcd, proxmox, apiServers };
+  return { kubernetes: nodes, lease: valueOf(kubernetes)?.lease, etcd, proxmox, apiServers, linstor };
 }
 
 type SnapshotSettings = Pick<Settings, 'leaseNamespace' | 'linstorGuardEnabled' | 'rawVolumeOnSystemDisk'>;

@@ -106,7 +106,9 @@ function withCauses(findings: Finding[], { causes, intent }: DecisionFacts, resu
 function onlyOverridingCauses(findings: Finding[]): Finding[] {
   if (!findings.some(hidesOthers)) return findings;
   // A cause of the whole cluster stays even as a warning, because its way out comes first.
-  return findings.filter((one) => hidesOthers(one) || (one.cause && one.cause.node === undefined));
+  return findings.filter(
+    (one) => hidesOthers(one) || (one.cause && one.cause.node === undefined && one.cause.layer !== 'storage'),
+  );
 }
 
 function withoutDoubtfulCopies(findings: Finding[], { intent }: DecisionFacts, results: RuleResult[]): Finding[] {
@@ -134,7 +136,9 @@ function withWayToSatellite(findings: Finding[], { causes, snapshot }: DecisionF
   if (!stopped) return findings;
   const { message, next: way } = stopped;
   const next = { ...way, text: `${message} ${way.text}\nIf that machine is dead: ${DEAD_MACHINE}` };
-  return findings.map((one) => (one.code === 'linstor-faulty' ? { ...one, next } : one));
+  return findings.map((one) =>
+    one.code === 'linstor-faulty' && one.cause?.kind === 'satellite offline' ? { ...one, next } : one,
+  );
 }
 
 function withoutInterruptedVms(findings: Finding[], { state }: DecisionFacts): Finding[] {

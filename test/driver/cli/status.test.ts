@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { commandAfter } from '@prox-ops/operations/runtime/findings/ways';
+import { causesOf } from '@prox-ops/operations/diagnosis/causes';
 import { statusText } from '../../../driver/cli/commands/status';
 import { situation, type SituationFinding } from '../../../driver/cli/situation/read';
 import { manualChange } from '../../../driver/plan/drift/manualChange';
@@ -72,7 +73,13 @@ describe('what status says below its table', () => {
     );
   });
 
-  it('still shows the nodes if LINSTOR does not answer', () => {
-    assert.match(lines({ linstorTrouble: 'no pod is ready' }).join('\n'), /up to date[^]*LINSTOR.*no pod is ready\.$/);
+  it('names the cure of a cause that stops every rollout, instead of roll', () => {
+    const causes = causesOf({ kubernetes: { value: [] }, nodes: [], linstor: { trouble: 'no pod is ready' } });
+    const text = lines({ ...OUTDATED, causes }).join('\n');
+    assert.match(
+      text,
+      /^LINSTOR's controller does not answer.*: no pod is ready\.[^]*outages\.md[^]*w1: Talos v1\.12\.4/,
+    );
+    assert.doesNotMatch(text, /prox-ops roll/);
   });
 });

@@ -32,7 +32,7 @@ const BROKEN: [what: string, code: BlockerCode, arrange: (world: World) => unkno
   [
     'an offline satellite',
     'linstor-satellite-unready',
-    ({ linstor }) => (linstor.find('w2').connection_status = 'OFFLINE'),
+    ({ linstor }) => (linstor.replica('pvc-1', 'w2'), (linstor.find('w2').connection_status = 'OFFLINE')),
   ],
   ['a satellite that LINSTOR does not list', 'linstor-mismatch', unlist],
 ];

@@ -1,7 +1,7 @@
 /* The causes that the diagnosis knows. Scripts decide by their kinds, so a released one never changes. */
 
 /** In the order in which things are put right: each needs those before it. */
-export const LAYERS = ['proxmox', 'host', 'vm', 'disks', 'power', 'talos', 'etcd', 'kubernetes'] as const;
+export const LAYERS = ['proxmox', 'host', 'vm', 'disks', 'power', 'talos', 'etcd', 'kubernetes', 'storage'] as const;
 export type SystemLayer = (typeof LAYERS)[number];
 
 /** What a machine needs from outside. A new VM, a restart or another release would wait for it just the same. */
@@ -46,4 +46,11 @@ export type ClusterKind =
   | 'api refuses'
   | 'api silent';
 
-export type CauseKind = NodeKind | ClusterKind;
+export type StorageKind =
+  | 'linstor silent'
+  | `satellite ${'offline' | 'flagged' | 'leftover'}`
+  | 'split brain'
+  | `replicas ${'disconnected' | 'syncing'}`
+  | 'replica failed';
+
+export type CauseKind = NodeKind | ClusterKind | StorageKind;

@@ -243,6 +243,7 @@ export const WARNING_CODES = {
   'lease-abandoned': 'A run that has probably ended still holds the rollout lease.',
   'linstor-auto-diskful': 'LINSTOR copies the volumes of a node that is away for too long to the nodes that use them.',
   'linstor-only-replica': 'The only replica of a LINSTOR resource is copied to another node before the VM is deleted.',
+  'linstor-satellite-leftover': 'LINSTOR lists an offline satellite that has no data.',
   'linstor-snapshot-moves': 'A LINSTOR snapshot loses its copy on the node, and stays on another one.',
   'manual-metadata-lost': 'Labels, taints or annotations that were set manually on a Node will be lost, or may.',
   'manual-taint-needs-run':

@@ -3,24 +3,13 @@ import type { Settings } from '../../runtime/contract/contract.js';
 import { guardedPools } from '../../runtime/contract/settings.js';
 import { findingsAbout, type Finding, type FindingOrList, type WayOut } from '../../runtime/findings/finding.js';
 import { listed } from '../../runtime/errors.js';
-import { DEAD_MACHINE } from '../../runtime/findings/runbooks.js';
 import type { Evacuation, NextAbsence } from '../backend.js';
+import { removeFlags, replicaCauses, satelliteCauses, storageCause } from './causes.js';
 import { freeBytes, gib, placementTogether, type LinstorView } from './placement.js';
-import {
-  diskfulOf,
-  faults,
-  findNamed,
-  hasFlag,
-  isLeftover,
-  lastCopies,
-  LEAVING,
-  nodeFaults,
-  replicasToMove,
-  sizeOf,
-} from './rules.js';
+import { diskfulOf, findNamed, hasFlag, isLeftover, lastCopies, LEAVING, replicasToMove, sizeOf } from './rules.js';
 import { snapshotFindings, withoutSnapshotsOn } from './snapshotFindings.js';
 import { lastSnapshots, snapshotName } from './snapshots.js';
-import { counted, named } from '../../runtime/words.js';
+import { named } from '../../runtime/words.js';
 import { command, person } from '../../runtime/findings/ways.js';
 import { howToRestoreDisk } from '../acceptance.js';
 
@@ -50,7 +39,12 @@ export function faultFindings(view: LinstorView, { node, excused, away = [], kep
   // A dead machine that has its data on a kept disk: its replacement is the cure.
   const isDead = kept && findNamed(view.nodes, node)?.connection_status === 'OFFLINE';
   // Replicas look faulty while they move, and while their node is away. Later steps check them again.
-  return [begun ? [] : faulty(view, isDead ? [node, ...away] : away), satellites(view, [node, ...excused])].flat();
+  const ofReplicas = begun ? [] : replicaCauses(view, isDead ? [node, ...away] : away);
+  return [...ofReplicas, ...satelliteCauses(view, [node, ...excused])].map((cause) => ({
+    ...cause,
+    severity: 'blocker',
+    message: `No node is drained while ${cause.message}`,
+  }));
 }
 
 export function evacuationOf(view: LinstorView): Evacuation {
@@ -108,40 +102,6 @@ export function linstorEvacuationFindings(
   ].flat();
 }
 
-function faulty(view: LinstorView, away: readonly string[]): FindingOrList {
-  const found = faults(view.resources, away);
-  if (found.length === 0) return [];
-  return blocker('linstor-faulty', {
-    object: `${found.length} LINSTOR resource(s)`,
-    message: `No node is drained while LINSTOR has ${counted(found.length, 'faulty replica')} (${listed(found, 8)}).`,
-    next: person(
-      view.nodes.some(({ connection_status: status }) => status === 'OFFLINE')
-        ? `Start the machine whose satellite is offline; if it is dead: ${DEAD_MACHINE}`
-        : 'Wait until synchronisation ends, or repair them (linstor resource list --faulty).',
-    ),
-  });
-}
-
-function satellites(view: LinstorView, away: string[]): Finding[] {
-  return view.nodes.flatMap((node) =>
-    nodeFaults({ ...view, nodes: [node] }, away).map((found) =>
-      blocker('linstor-satellite-unready', {
-        object: 'LINSTOR',
-        message: `No node is drained until LINSTOR has all other satellites online and without flags (${found}).`,
-        next: person(
-          hasFlag(node, 'EVACUATE', 'EVICTED')
-            ? removeFlags(node.name)
-            : `Start the machine of ${node.name}, or repair its satellite pod.`,
-        ),
-      }),
-    ),
-  );
-}
-
-function removeFlags(node: string): string {
-  return `Find out who set its flags, then remove them: linstor node restore ${node}`;
-}
-
 /** The evacuation stops if the node has flags that this rollout did not set. */
 function ownFlags(view: LinstorView, node: string): FindingOrList {
   const own = findNamed(view.nodes, node);
@@ -151,6 +111,7 @@ function ownFlags(view: LinstorView, node: string): FindingOrList {
     object: `LINSTOR node ${own.name}`,
     message: `${node} cannot be evacuated, because its LINSTOR satellite has flags that this rollout did not set: ${named(own.flags ?? [])}.`,
     next: person(removeFlags(own.name)),
+    cause: storageCause('satellite flagged'),
   });
 }
 

@@ -69,6 +69,9 @@ const REFUSING: Partial<Record<CauseKind, string[]>> = {
   'host silent': [],
   'volume unavailable': [],
   'etcd nearly full': [],
+  'satellite leftover': [],
+  // A rollback may bring the controller back.
+  'linstor silent': ['roll', 'reboot', 'host drain'],
   'other authorities': [...DRAINING, 'up', 'abort'],
   'state outdated': ['up', 'roll', 'reboot', 'rollback', 'abort'],
 };

@@ -1,4 +1,5 @@
 import { KubernetesError } from '@prox-ops/operations/clients/kubernetes';
+import { type Linstor, LinstorUnreachable } from '@prox-ops/operations/clients/linstor/client';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { EtcdStatus } from '@prox-ops/operations/clients/talosOutput';
@@ -180,6 +181,39 @@ async function expireCertificates(site: ProxmoxHistory): Promise<End> {
 }
 
 /** One way to bring about each row of the table. */
+/** LINSTOR's list of satellites or of replicas gets other entries. */
+const inLinstor = <List extends 'nodes' | 'resources'>(
+  list: List,
+  change: (found: Awaited<ReturnType<Linstor[List]>>) => unknown,
+): Trouble => ({
+  only: 'up',
+  make: (site) =>
+    answering(site, (session) => {
+      const linstor = session.linstor!;
+      const read = async (): Promise<unknown> => {
+        const found = structuredClone(await linstor[list]());
+        change(found as never);
+        return found;
+      };
+      session.linstor = { ...linstor, [list]: read };
+    }),
+});
+
+const ofSatellite = (fields: object): Trouble =>
+  inLinstor('nodes', (nodes) =>
+    Object.assign(
+      nodes.find(({ name }) => name === 'w2')!,
+      fields,
+    ),
+  );
+
+const ofReplica = (disk_state: string, connection?: string): Trouble =>
+  inLinstor('resources', (resources) => {
+    const replica = resources.find(({ name, node_name }) => name === 'pvc-db' && node_name === 'w2')!;
+    replica.volumes![0]!.state = { disk_state };
+    if (connection) replica.layer_object!.drbd!.connections = { w1: { connected: false, message: connection } };
+  });
+
 export const TROUBLES: Record<CauseKind, Trouble> = {
   'proxmox silent': withoutProxmox({ code: 'ETIMEDOUT' }),
   'token refused': {
@@ -357,4 +391,16 @@ export const TROUBLES: Record<CauseKind, Trouble> = {
   },
   'not ready': withKubelet('kubelet'),
   pressure: withKubelet('memory'),
+  'linstor silent': inLinstor('nodes', () => {
+    throw new LinstorUnreachable('the LINSTOR controller did not answer');
+  }),
+  'satellite offline': ofSatellite({ connection_status: 'OFFLINE' }),
+  'satellite flagged': ofSatellite({ flags: ['EVACUATE'] }),
+  'satellite leftover': inLinstor('nodes', (nodes) =>
+    nodes.push({ name: 'c1', type: 'SATELLITE', connection_status: 'OFFLINE' }),
+  ),
+  'split brain': ofReplica('UpToDate', 'StandAlone'),
+  'replicas disconnected': ofReplica('UpToDate', 'Connecting'),
+  'replicas syncing': ofReplica('SyncTarget(12.00%)'),
+  'replica failed': ofReplica('Diskless'),
 };

@@ -15,10 +15,11 @@ export function unreachableFindings({ kubernetes, etcd, linstor }: ClusterSnapsh
   const [api, members] = [unanswered('the Kubernetes API', kubernetes), unanswered('etcd', etcd)];
   const controller = unanswered("LINSTOR's controller", linstor);
   const outage = causes.find(({ cause }) => cause.stopsApi);
+  const silent = causes.find(({ cause }) => cause.kind === 'linstor silent');
   // If the Kubernetes API is down, the other systems of the cluster are most likely down for the same reason.
   return api.length > 0
     ? withoutAnswer([...api, ...members, ...controller], outage)
-    : [...withoutAnswer(members, outage), ...withoutAnswer(controller)];
+    : [...withoutAnswer(members, outage), ...withoutAnswer(controller, silent)];
 }
 
 interface UnreachableSystem {

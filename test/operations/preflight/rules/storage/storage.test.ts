@@ -7,16 +7,41 @@ describe('preflight of a rollout: what to do about LINSTOR', () => {
       .filter(({ topic }) => topic === 'storage')
       .map((one) => one.next?.text);
 
-  it('names the runbook for a dead machine, because its replicas stay faulty', async () => {
+  it('gives each trouble of a replica its own cure, with its section of the manual', async () => {
+    const link = (message: string) => ({
+      layer_object: { type: 'DRBD', drbd: { connections: { w2: { connected: false, message } } } },
+    });
     const world = cluster();
-    world.linstor.replica('pvc-1', 'w3', 1, { flags: ['INACTIVE'] });
-    assert.match((await remedies(world)).join('\n'), /^Wait .*linstor resource list --faulty\)\.$/);
-    world.linstor.replica('pvc-1', 'w2');
+    world.linstor.replica('split', 'w3', 1, link('StandAlone'));
+    world.linstor.replica('split', 'w2', 1, link('Connecting'));
+    world.linstor.replica('cut', 'w3', 1, link('Connecting'));
+    world.linstor.replica('late', 'w3').volumes![0]!.state = { disk_state: 'SyncTarget(5.00%)' };
+    world.linstor.replica('bad', 'w3', 1, { flags: ['INACTIVE'] });
+    const [split, cut, late, bad, ...others] = await remedies(world);
+    assert.match(split ?? '', /^Waiting does not help.*'Replicas disagree \(split brain\)'$/);
+    assert.match(cut ?? '', /DRBD's ports[^]*'A LINSTOR replica is faulty'$/);
+    assert.match(late ?? '', /^Wait until/);
+    assert.match(bad ?? '', /replace the replica/);
+    assert.deepEqual(others, []);
+  });
+
+  it('gives the replicas of an offline satellite its cure, because they stay faulty', async () => {
+    const world = cluster();
+    delete world.linstor.replica('pvc-1', 'w2').state;
     world.linstor.find('w2').connection_status = 'OFFLINE';
-    assert.match(
-      (await remedies(world)).join('\n'),
-      /^Start .*docs\/outages\.md, 'A machine is dead'\nStart .* w2,.*$/,
+    const [ofReplica, ofSatellite] = await remedies(world);
+    assert.match(ofReplica ?? '', /^Start .* w2,[^]*'A LINSTOR satellite is offline'$/);
+    assert.equal(ofSatellite, ofReplica);
+  });
+
+  it('only warns of an offline satellite that holds nothing', async () => {
+    const world = cluster();
+    world.linstor.satellite('c1', 'OFFLINE');
+    const [found, ...others] = (await preflight(world, [change(world, 'w1')])).filter(
+      ({ topic }) => topic === 'storage',
     );
+    assert.deepEqual([found?.severity, found?.code, others], ['warning', 'linstor-satellite-leftover', []]);
+    assert.match(found?.next?.text ?? '', /linstor node delete c1$/);
   });
 
   it('removes flags of the node that has them', async () => {

@@ -1,6 +1,7 @@
 import { readLeaseRecord } from '@prox-ops/operations/lease/leaseRecord';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { toolErrorLine } from '@prox-ops/operations/runtime/processes/toolError';
 import { sayResult } from '../../../tools/print';
 import { connectKubernetes } from '../../engine/access/access';
 import { confirmed } from '../ask';
@@ -80,8 +81,7 @@ async function rolloutText(stack: Stack): Promise<string> {
     const kubernetes = await connectKubernetes(stack, config);
     return leaseText({ lease: await readLeaseRecord(kubernetes, config.rollout.leaseNamespace) });
   } catch (error) {
-    const [first = ''] = messageOf(error).split('\n');
-    return `It is not known whether a rollout is in progress: ${first}`;
+    return `It is not known whether a rollout is in progress: ${toolErrorLine(messageOf(error))}`;
   }
 }
 

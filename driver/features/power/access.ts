@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { stringify } from 'yaml';
+import { toolErrorLine } from '@prox-ops/operations/runtime/processes/toolError';
 import { readSavedText } from '../../../config/reading/textFile';
 import { isMapping, mapping } from '../../../config/reading/values';
 import { firstValues } from '../../../config/reading/yamlDocuments';
@@ -85,7 +86,7 @@ export async function findPowerTalosconfig(
   try {
     return await inTime(ofState);
   } catch (error) {
-    report(`Trying ${file}, because the state was not read: ${messageOf(error).split('\n')[0]}`);
+    report(`Trying ${file}, because the state was not read: ${toolErrorLine(messageOf(error))}`);
   }
   try {
     return readTalosconfig(file, cluster, true);

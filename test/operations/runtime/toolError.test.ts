@@ -38,6 +38,11 @@ describe("a tool's error", () => {
     assert.equal(toolError(printed), 'transferred 0.5 MiB\nwrite failed: No space left on device');
   });
 
+  it('keeps the heading of a list of errors', () => {
+    const printed = 'error pulling: 2 error(s) occurred:\n\trpc error: timeout';
+    assert.equal(toolError(`WARNING: old client\n${printed}`), printed);
+  });
+
   it('has no secret, also if its beginning is before the error', () => {
     assert.doesNotMatch(toolError('-----BEGIN PRIVATE KEY-----\nerror: MIIEvQ\n-----END PRIVATE KEY-----\n'), /MIIE/);
     assert.equal(toolError('error: cannot get a token: timeout'), 'error: cannot get a token: timeout');

@@ -5,6 +5,8 @@ import { redactSecretShapes } from '../secretShapes.js';
 /** Characters. */
 const LONGEST = 2_000;
 const ERROR = /(^|\s)(error|fatal|panic): /i;
+/** Above a list of errors. */
+const HEADING = /\berror.*:$/i;
 /** Go programs print their usage and flags between two copies of an error. */
 const HELP = /^Usage:.*\n(?:(?:[ \t].*|-.*|[A-Z][\w ]*:|.*\[(?:flags|command)\].*|)\n)*/gm;
 /** A quoted line of YAML, whose value has no shape by which a secret could be recognized. */
@@ -17,7 +19,7 @@ const SECRET_VALUE = /(?<=^[ \t]*(?:- )?[\w.-]*(?:key|token|secret|password|pass
 export function toolError(printed: string): string {
   const plain = `${stripVTControlCharacters(printed).replaceAll(/\r\n?/g, '\n')}\n`;
   const lines = redactSecretShapes(plain).replaceAll(SECRET_VALUE, '[secret]').replaceAll(HELP, '').split('\n');
-  const first = lines.findIndex((line) => ERROR.test(line));
+  const first = lines.findIndex((line) => ERROR.test(line) || HEADING.test(line));
   const said = lines.slice(Math.max(first, 0)).filter((line) => line.trim() !== '');
   const distinct = uniqBy(said, (line) => line.replace(ERROR, '$1').trim());
   return shortened(distinct).trim();

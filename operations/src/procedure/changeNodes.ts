@@ -76,7 +76,7 @@ interface Attempt {
   error?: unknown;
 }
 
-/** The same, with what the recovery table says about it. */
+/** The same, with what `decideRecovery` says about it. */
 interface Decided extends Attempt, RecoveryDecision {
   progress?: ChangeProgress;
 }
@@ -141,11 +141,11 @@ async function conclude(nodes: Attempt[], run: Run): Promise<Ending> {
   return WORST_FIRST.find((ending) => endings.includes(ending)) ?? 'changed';
 }
 
-/** Asks the method how far the change has come, and the recovery table what follows. */
+/** Asks the method how far the change has come, and `decideRecovery` what follows. */
 async function decide(node: Attempt, { signal }: Pick<Run, 'signal'>): Promise<Decided> {
   const { method, cause } = node;
   if (cause === undefined) return { method, action: 'finish' };
-  // After Ctrl-C, a failure is taken for its effect.
+  // Ctrl-C makes an update fail, which says nothing about the node.
   const known =
     cause === 'failure' && signal?.aborted ? { cause: 'stop' as const, error: STOPPED } : { ...node, cause };
   try {
@@ -179,6 +179,7 @@ async function finish({ method, error, reason }: Decided, run: Run): Promise<Dec
   if (!joining.cause) return undefined;
   // Ctrl-C does not interrupt a join, so the failure is real.
   const failure = await decide(joining, {});
+  // It is not finished a second time, and only a reversible method can still restore it.
   const goesBack = failure.action === (method.isReversible ? 'restore' : 'roll back');
   return goesBack ? failure : { ...joining, action: 'hold' };
 }

@@ -76,6 +76,16 @@ describe('a node whose release is not at fault', () => {
 describe('a node that alone stays unreachable on its new VM', () => {
   const dead = (step: string): Event => ({ step, request: 1, fault: { kind: 'bad machine', how: 'boot' } });
 
+  it('is rolled back also if it never gets as far as its configuration', async () => {
+    const site = await Scenario.start({ nodes: ['w1'] });
+    const { machines } = site.world;
+    const boot = machines.boot.bind(machines);
+    machines.boot = (vm) => ((vm.broken = vm.release.talos === OLD ? undefined : 'boot'), boot(vm));
+    await site.expect(3, site.roll());
+    assert.match(site.story, /no machine in maintenance mode answers[^]*rolling back/);
+    site.assertHealthy();
+  });
+
   it('is rolled back', async () => {
     const site = await Scenario.start({ nodes: ['w1'] }, dead('roll'));
     await site.expect(3, site.roll());

@@ -43,6 +43,14 @@ describe('health checks after a join', () => {
     assert.equal(fault(), 'default/cni: CrashLoopBackOff');
   });
 
+  it('do not blame the node for a DaemonSet whose registry is down', async () => {
+    await leaveTurn();
+    const pulling = { containerStatuses: [{ name: 'x', state: { waiting: { reason: 'ImagePullBackOff' } } }] };
+    world.pod('cni', 'w1', { metadata: ownedBy('DaemonSet'), status: pulling });
+    await expectStepError(joinTurn(), /cannot pull an image/, /roll\nA rollback would not help\.\n/);
+    assert.equal(fault(), undefined);
+  });
+
   const others: [title: string, breakIt: () => void][] = [
     ['another node', () => world.ready('w3', false)],
     ['an application that crashes on it', () => world.pod('web', 'w1', { status: crashing })],

@@ -222,6 +222,7 @@ export type OverridableInputs = Pick<LifecycleInputs, 'access' | 'settings'>;
  */
 export function withStepSettings<T extends OverridableInputs>(made: T, env: Environment): T {
   const { steps, goneNodes } = runContext(env);
+  if (!steps && !goneNodes) return made;
   const { settings = made.settings, linstor = made.access.linstor } = steps ?? {};
   return {
     ...made,

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { SimulatedStack } from '../../simulation/engine/stack';
 import type { Event } from '../../simulation/faults';
+import { BadDay } from '../../simulation/histories/badDays/badDay';
+import { NO_TROUBLE } from '../../simulation/process';
 import { SimulatedHistory } from '../../simulation/histories/simulatedSite';
 import type { RollRequest } from '../../simulation/request';
 import { Scenario } from '../../simulation/scenario';
@@ -116,15 +118,18 @@ describe('a node that is down', () => {
   });
 
   it('waits for one preview after a kill while its VM is cloned', async () => {
-    const site = await Scenario.start(
-      { nodes: ['w1'] },
-      { step: 'create VM w1', request: 2, fault: { kind: 'kill', who: 'both' } },
-    );
-    await site.expect('killed', site.roll());
+    const day = await BadDay.start();
+    const { site } = day.site;
+    site.world.trouble = ({ process, request }) => {
+      if (process.driver.phase === 'create VM w1' && /^PUT .*\/111\/config/.test(request)) site.kill(process, 'both');
+      return NO_TROUBLE;
+    };
+    assert.equal((await day.site.run(['roll', '--replace', 'w1'])).exitCode, 'killed');
+    site.world.trouble = () => NO_TROUBLE;
     runs = [];
-    await site.expect(0, site.roll());
-    assert.match(site.story, /removed VM/);
-    assert.deepEqual(runs.slice(0, 2), ['preview', 'prox-ops roll: w1'], site.story);
+    assert.equal((await day.site.run(['roll'])).exitCode, 0);
+    assert.match(JSON.stringify(site.events), /The creation of VM 111 \S+ was interrupted/);
+    assert.deepEqual(runs.slice(0, 2), ['preview', 'prox-ops roll: w1']);
   });
 
   it('is finished by the same update after Ctrl-C', async () => {

@@ -1,3 +1,4 @@
+import { once } from 'es-toolkit/function/once';
 import type { NodePlan, TemplatePlan } from '../config/plan';
 import type { ClusterNode, NodeMember, ResourcesOfNode, TemplateMember, VmResource } from './publicTypes';
 
@@ -7,8 +8,7 @@ export function clusterNodeOf({ name, role, vmId, host, address, release, metal 
 
 /** @param resources is called only when the program reads one of them: an update of another node must then describe this one. */
 export function nodeMember(node: NodePlan, resources: () => ResourcesOfNode): NodeMember {
-  let known: ResourcesOfNode | undefined;
-  const read = (): ResourcesOfNode => (known ??= resources());
+  const read = once(resources);
   return {
     ...clusterNodeOf(node),
     macAddress: node.nics.find(({ network, trunks }) => network === undefined && trunks === undefined)?.mac,
@@ -29,7 +29,7 @@ export function templateMember(
   { slot, host, variant, release, vmId }: TemplatePlan,
   vm: () => VmResource,
 ): TemplateMember {
-  let known: VmResource | undefined;
+  const read = once(vm);
   return {
     slot,
     host,
@@ -37,7 +37,7 @@ export function templateMember(
     talos: release.talos,
     vmId,
     get vm() {
-      return (known ??= vm());
+      return read();
     },
   };
 }

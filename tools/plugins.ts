@@ -1,8 +1,7 @@
-import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { ToolsError } from './errors';
-import { modulesWith, root } from './locations';
+import { root } from './locations';
 import { isExecutable } from './probe';
 
 /** A provider plugin of Pulumi, as described in the package.json of its SDK. */
@@ -20,12 +19,8 @@ export const KUBERNETES_PROVIDER = '@pulumi/kubernetes';
 
 /** The plugin of an SDK that the components load. The project may have another version of that SDK for its own resources. */
 export function pluginOf(sdk: string): Plugin {
-  const modules = modulesWith(sdk, root());
-  if (modules === undefined) throw new ToolsError(`prox-ops lacks its package ${sdk}. Next: npm install`);
-  const { pulumi } = JSON.parse(readFileSync(join(modules, sdk, 'package.json'), 'utf8')) as {
-    pulumi: Plugin;
-  };
-  return pulumi;
+  const load = createRequire(join(root(), 'package.json'));
+  return (load(`${sdk}/package.json`) as { pulumi: Plugin }).pulumi;
 }
 
 /** The name of a plugin's program. */

@@ -7,7 +7,6 @@ import {
   KUBERNETES_PROVIDER,
   pluginOf,
   PROVIDERS,
-  ToolsError,
 } from '../../../tools/index';
 import { PulumiCommand } from '@pulumi/pulumi/automation/cmd';
 import { version as sdkVersion } from '@pulumi/pulumi/version';
@@ -16,7 +15,7 @@ import { catalog } from '../../../tools/catalog';
 import { ensureDownload } from '../../../tools/ensure';
 import { warn } from '../../../tools/print';
 import { executablesOnPath } from '../../../tools/probe';
-import { CommandError, messageOf, orFail } from '../../run/exit';
+import { CommandError, messageOf } from '../../run/exit';
 import { requirePackages } from '../project/packages';
 import { runPulumi } from './pulumiCli';
 import { provideTalosctl } from '../access/talosctl';
@@ -63,7 +62,7 @@ const RATE_LIMIT =
 export async function installPlugins(project: string, install = runPulumi, report = warn): Promise<void> {
   requirePackages(project);
   for (const sdk of [...PROVIDERS, KUBERNETES_PROVIDER]) {
-    const plugin = orFail(ToolsError, () => pluginOf(sdk));
+    const plugin = pluginOf(sdk);
     if (findPlugin(plugin, process.env) !== undefined) continue;
     const command = pluginInstallArguments(plugin);
     report(`Installing the provider plugin ${plugin.name} ${plugin.version} …`);

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { scaffold } from '../../../driver/features/init/scaffold';
 import { readPage } from '../../support/manual';
-import { REPOSITORY } from '../../support/stack-files';
+import { rawStack, REPOSITORY } from '../../support/stack-files';
 import { temporaryFolder } from '../../tools/fakes';
 
 const MODULES = join(REPOSITORY, 'node_modules');
@@ -57,6 +57,7 @@ describe("prox-ops in the owner's project", function () {
       const { status, text } = node(...mocha, 'members.test.ts');
       assert.equal(status, 0, text);
       assert.match(text, /1 passing/);
+      assert.doesNotMatch(text, /leak/);
     });
 
     it("needs no key for the only stack file, also with the project's own copy of the SDK", () => {
@@ -89,6 +90,15 @@ describe("prox-ops in the owner's project", function () {
       link('@pulumi/pulumi');
       assert.match(node('-e', mocked('home')).text, /has no Pulumi\.home\.yaml with a cluster/);
     });
+  });
+
+  it('refuses a direct pulumi up with an SDK that has no hooks', () => {
+    write('node_modules/@pulumi/pulumi/package.json', '{"version":"3.177.0"}');
+    const sections = Object.entries(rawStack(join(REPOSITORY, 'docs/examples/bare-metal.yaml')));
+    const config = Object.fromEntries(sections.map(([key, value]) => [`prox-ops:${key}`, JSON.stringify(value)]));
+    write('config.json', JSON.stringify(config));
+    const program = `process.env.PULUMI_CONFIG = fs.readFileSync('config.json'); new (require('prox-ops').Cluster)()`;
+    assert.match(node('-e', program).text, /has @pulumi\/pulumi 3\.177\.0.*: npm install @pulumi\/pulumi@3/);
   });
 
   describe('with the compiler', () => {

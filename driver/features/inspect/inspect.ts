@@ -1,5 +1,5 @@
 import { admissionFindings } from '@prox-ops/operations/preflight/rules/pods/admission';
-import { costsOf, type Costs, type PredictedOutage } from '@prox-ops/operations/preflight/costs';
+import { costsOf, lostBy, type Costs, type PredictedOutage } from '@prox-ops/operations/preflight/costs';
 import { findProblems } from '@prox-ops/operations/preflight/findProblems';
 import { systemsOf, type NodeStorage } from '@prox-ops/operations/preflight/rules/storage/nodeStorage';
 import { namedUpgrader } from '@prox-ops/operations/preflight/rules/versions/otherUpgraders';
@@ -26,11 +26,11 @@ export interface Outlook {
   ready: boolean;
   blockers: Finding[];
   warnings: Finding[];
-  lost: Costs['lost'];
+  lost: ReturnType<typeof lostBy>;
   storage: Record<string, NodeStorage[]>;
 }
 
-export interface Inspection extends Omit<Costs, 'lost'> {
+export interface Inspection extends Costs {
   nodes: InspectedNode[];
   target: TargetReleases;
   inPlace: Outlook;
@@ -62,11 +62,11 @@ export async function inspectCluster(clients: Clients, target: TargetReleases, c
       ready: blockers.length === 0 && !notChecked.some(({ essential }) => essential),
       blockers,
       warnings: [...all.filter(({ severity }) => severity === 'warning'), ...inspectHosts(live, request)],
-      lost: costsOf(snapshot, state, request).lost,
+      lost: lostBy(snapshot, request),
       storage,
     };
   };
-  const { outages, emptyDirs } = costsOf(snapshot, state, inPlace);
+  const { outages, emptyDirs } = costsOf(state, inPlace);
   return {
     nodes,
     target,

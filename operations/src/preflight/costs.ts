@@ -34,25 +34,24 @@ export interface EmptyDirs {
 export interface Costs {
   outages: PredictedOutage[];
   emptyDirs: EmptyDirs[];
-  lost: (LastCopy & { node: string })[];
 }
 
 /** What these changes cost if nothing blocks them. Each must drain its node. Pure. */
-export function costsOf(
-  snapshot: ClusterSnapshot,
-  state: KubernetesState,
-  { changes, settings }: PreflightRequest,
-): Costs {
+export function costsOf(state: KubernetesState, { changes, settings }: PreflightRequest): Costs {
   const scene = new Scene(state);
   const drains = changes.map(({ name }) => predictDrain(name, scene, settings, state.controllers));
   const losses = drains.flatMap(({ node, pods }) => emptyDirLosses(scene.node(node), pods, settings));
   return {
     outages: drains.flatMap((drain) => outagesOf(drain, state)),
     emptyDirs: [...new Set(losses.map(({ object }) => object))].map((workload) => ({ workload, looksLikeData: true })),
-    lost: changes.flatMap((change) =>
-      lastCopiesOn(change, changes, snapshot).lost.map((copy) => ({ ...copy, node: change.name })),
-    ),
   };
+}
+
+/** The data that these changes delete. */
+export function lostBy(snapshot: ClusterSnapshot, { changes }: PreflightRequest): (LastCopy & { node: string })[] {
+  return changes.flatMap((change) =>
+    lastCopiesOn(change, changes, snapshot).lost.map((copy) => ({ ...copy, node: change.name })),
+  );
 }
 
 function outagesOf(drain: Drain, state: KubernetesState): PredictedOutage[] {

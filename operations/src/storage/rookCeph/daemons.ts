@@ -6,6 +6,7 @@ import {
   type Volume,
 } from '../../clients/kubernetesObjects.js';
 import { hasEnded, isLiving } from '../../clients/podLife.js';
+import { lookupBy } from '../../runtime/lookup.js';
 import { type NodesAndPods, podsOfNode, workloadOf } from '../../workloads/objects.js';
 import { containersOf } from '../../workloads/podState.js';
 
@@ -36,10 +37,11 @@ export function daemonsOf(app: string, ceph: ObjectWithConditions, pods: readonl
 export function daemonsServing({ csi }: NonNullable<Volume['spec']>, pods: readonly Pod[]): Pod[][] {
   const kind = /(rbd|cephfs)\.csi\.ceph\.com$/.exec(csi?.driver ?? '')?.[1];
   if (kind === undefined) return [];
-  const own = pods.filter(({ metadata }) => metadata.namespace === csi?.volumeAttributes?.['clusterID']);
   const apps = [MONITOR, OSD, ...(kind === 'cephfs' ? [METADATA_SERVER] : [])];
-  return apps.map((app) => own.filter(({ metadata }) => metadata.labels?.['app'] === app));
+  return apps.map((app) => podsByApp(pods, [`${csi?.volumeAttributes?.['clusterID']}/${app}`]));
 }
+
+const podsByApp = lookupBy<Pod>(({ metadata }) => [`${metadata.namespace}/${metadata.labels?.['app']}`]);
 
 /** Pods of one kind of Ceph daemon, on the node, on all others that are in service, and on any node. */
 type Daemons = Record<'here' | 'elsewhere' | 'all', Pod[]>;

@@ -7,6 +7,7 @@ import { named } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
 import { boundClaims } from '../../../workloads/replicas.js';
 import { ownServer } from './bootNeeds.js';
+import { lookupBy } from '../../../runtime/lookup.js';
 import { withName } from '../../../scheduler/scene.js';
 import { movingPods, type Drain } from './pods.js';
 import type { KubernetesState } from '../../snapshot.js';
@@ -26,13 +27,14 @@ export interface ServedMount {
   servers: Pod[];
 }
 
+const podsByNode = lookupBy<Pod>(({ spec }) => [spec?.nodeName ?? '']);
 const PORTS = { nfs: 2049, smb: 445, iscsi: 3260 };
 
 export function servedMounts(cluster: Cluster): ServedMount[] {
   const pods = cluster.pods.filter((pod) => !hasEnded(pod) && pod.spec?.nodeName !== undefined);
   const listening = (address: Address): Pod[] => {
     const { node, backends = [] } = ownServer(address, { ...cluster, pods }) ?? {};
-    return [...backends.flat(), ...pods.filter((pod) => pod.spec?.nodeName === node && hasHostPort(pod, address.port))];
+    return [...backends.flat(), ...podsByNode(pods, [node ?? '']).filter((pod) => hasHostPort(pod, address.port))];
   };
   return pods.flatMap((client) =>
     [

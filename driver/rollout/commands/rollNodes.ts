@@ -132,11 +132,13 @@ async function adviceAfter(
   exitCode: ExitCode,
   index: number,
 ): Promise<string | undefined> {
-  const names = listOf(batch);
+  const record = recordOf(options.log.events);
+  // Others of the batch may have got their change.
+  const names = listOf(batch.filter(({ name }) => record.remaining.includes(name)));
   if (batch.some(changesSettings)) return afterSettings(exitCode, names, index, 'roll');
   if (exitCode === ExitCode.interrupted)
     return `The run stopped without changing ${names}. ${toContinue(options, 'roll')}`;
-  if (failureIn(recordOf(options.log.events)) === 'rolled back') return afterRollback(options, batch);
+  if (failureIn(record) === 'rolled back') return afterRollback(options, batch);
   if (exitCode !== ExitCode.outOfService) return undefined;
   // The diagnosis may fail for the same reason as the run.
   const isUpgrade = batch.some(({ action }) => action === 'upgrade');

@@ -4,8 +4,8 @@ import { type GuestConfig, type Reader, readVolumes } from '../clients/proxmox/r
 import { ProxmoxError } from '../clients/proxmox/request.js';
 import { isProvenMissing, storageOfVolume } from '../clients/proxmox/volumes.js';
 import { onError } from '../runtime/errors.js';
+import type { FindingWith } from '../runtime/findings/finding.js';
 import { onHost, person } from '../runtime/findings/ways.js';
-import type { RowDetails } from './cause.js';
 
 /* Can this VM start? A running VM survives the loss of a volume that it does not use. But Proxmox starts none without it. */
 
@@ -77,7 +77,7 @@ export function describeUnavailableVolume(
   node: string,
   { vmId, host }: { vmId: number; host: string },
   { key, volume, is, why }: UnavailableVolume,
-): RowDetails {
+): Pick<FindingWith<'code' | 'message' | 'next'>, 'code' | 'object' | 'message' | 'next'> {
   const storage = storageOfVolume(volume);
   const trouble = {
     storage: `the storage ${storage} is not available on ${host}`,

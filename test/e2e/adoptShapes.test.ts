@@ -53,7 +53,8 @@ describe('common kinds of cluster', function () {
     vm: ({ role }) => ({
       ...dashboard.vm(),
       ...(role === 'worker' && {
-        scsi1: 'local-lvm:disk-1,size=60G,backup=0',
+        scsi0: 'local-lvm:disk-0,size=32G,iothread=1,mbps_rd=400,serial=boot',
+        scsi1: 'local-lvm:disk-1,size=60G,backup=0,iops_wr=900',
         rng0: 'source=/dev/urandom',
         tags: 'gpu',
       }),
@@ -92,6 +93,34 @@ describe('common kinds of cluster', function () {
         assert.match(String((await lab.machine(worker())).vm['scsi1']), /backup=0/);
         assert.equal(readFileSync(lab.engine.stackFile, 'utf8').match(/platform: metal/g)?.length, 1);
         await assertNothingToDo(lab);
+      });
+
+      it('has given the new VM the speed limits of the old one, and changes one without a restart', async () => {
+        const disks = async () => {
+          const { vm } = await lab.machine(worker());
+          return [vm['scsi0'], vm['scsi1']].flatMap((disk) =>
+            String(disk)
+              .match(/(mbps|iops)\w+=\d+|serial=boot/g)
+              ?.sort(),
+          );
+        };
+        assert.deepEqual(await disks(), ['mbps_rd=400', 'serial=boot', 'iops_wr=900']);
+        const boot = () => lab.engine.lab.parts.talos.byNode('work')?.bootId;
+        const before = boot();
+        setKey(lab.engine, 'roles.worker.vm.disks.system.mbps_rd', 200);
+        await lab.proxOps(0, 'up', '--yes');
+        assert.deepEqual([await disks(), boot()], [['mbps_rd=200', 'serial=boot', 'iops_wr=900'], before]);
+        await assertNothingToDo(lab);
+      });
+
+      it('shows in the plan of a new worker what only its peer has', async () => {
+        const { host, address } = worker();
+        setKey(lab.engine, 'nodes.work.labels', { zigbee: 'stick' });
+        setKey(lab.engine, 'nodes.added', { role: 'worker', vmId: 109, host, address: address.replace(/\d+$/, '9') });
+        assert.match(
+          await lab.proxOps(0, 'plan'),
+          /configuration of added, compared with work:\s+machine.nodeLabels.zigbee: stick/,
+        );
       });
     },
   );

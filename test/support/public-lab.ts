@@ -19,11 +19,12 @@ export function inLab(kind: PublicCluster): (network: LabNetwork) => HandmadeSpe
       const address = network.map(`10.20.67.${index + 1}`);
       const node = { name, role, address, mac: macFor(address).toLowerCase(), host: HOSTS[index % HOSTS.length]! };
       const options = Object.entries(moved(kind.vm(node))).map(([key, value]) => [key, toCreate(key, value)]);
+      const { extensions = ['qemu-guest-agent'] } = kind;
       const isFromIso = kind.vm(node)['ide2']?.includes(':iso/') === true;
       return {
         ...{ ...node, vmid: 101 + index, patches: moved(kind.patches(node)) },
         options: { net0: `virtio=${macFor(address)},bridge=vmbr0`, ...Object.fromEntries(options) },
-        extensions: (kind.extensions ?? ['qemu-guest-agent']).map((one) => `siderolabs/${one}`),
+        extensions: (Array.isArray(extensions) ? extensions : extensions(node)).map((one) => `siderolabs/${one}`),
         ...(kind.extensions && { fromImager: true }),
         ...(isFromIso ? { fromIso: true } : kind.isMetal && { platform: 'metal' }),
         ...(isFromIso && kind.layer === 'platform' && { dashboard: { gateway, nameserver: gateway } }),

@@ -49,7 +49,9 @@ describe('settings that the renderer does not know', () => {
   const failures = (own: object[], talos?: string): string[] =>
     failuresOf(stack(own, talos), '.')
       .filter(({ at }) => at[0] === 'talos')
-      .map(({ certain, found, remedy }) => `${certain}: ${found}${/Did you mean/.test(remedy) ? `. ${remedy}` : ''}`);
+      .map(
+        ({ certain, found, remedy = '' }) => `${certain}: ${found}${/Did you mean/.test(remedy) ? `. ${remedy}` : ''}`,
+      );
 
   it('reach a newer node as they are: documents, fields and values, also within lists', async () => {
     const nfs = { filesystemType: 'nfs', mount: { nfs: { server: '192.0.2.5', path: '/media' } } };

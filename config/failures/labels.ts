@@ -55,7 +55,7 @@ export function takenRegion({ config: { proxmox, nodes }, setting }: PatchedMach
   if (free === region) return [];
   const message = (): string =>
     `Rook-Ceph may create no OSD, because the region ${region} has the name of a ${region in nodes ? 'node' : 'host'}.`;
-  const remedy = `Use another name, like ${free}, unless volumes of Proxmox CSI have this region already.`;
+  const remedy = `Use another name, like ${free}, or keep this one for the volumes of Proxmox CSI: remove the key, and set the region and the zone in the labels of each role.`;
   return [
     new Problem(['proxmox', 'region'], 'a name that no host or node has', region, message, {
       certain: 'in a new cluster',

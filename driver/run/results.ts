@@ -94,7 +94,15 @@ export interface Plan {
   effects: { vm: string; effect: string; why: string[] }[];
   /** The old and new values, without secrets. */
   differences?:
-    { node: string; of: string; setting: string; live?: string | undefined; next?: string | undefined }[] | undefined;
+    | {
+        node: string;
+        peer?: string;
+        of: string;
+        setting: string;
+        live?: string | undefined;
+        next?: string | undefined;
+      }[]
+    | undefined;
   /** Nodes that the stack file holds on a release that is older than the active one. */
   held?: string[];
   /** Nodes whose interrupted change of settings is reverted first. */

@@ -19,7 +19,6 @@ import { proxmoxToken } from '../../engine/access/access';
 import { checkPolicyFile, policyPathOf } from '../../engine/policyPacks/policyConfig';
 import { refuseOutdatedSdk } from '../../engine/project/packages';
 import { openStack, type Project, readableStack } from '../../engine/project/project';
-import { readState } from '../../engine/state/state';
 import { meantSecrets } from '../../plan/rules/runningSecrets';
 import { refuseMissingPrivileges } from '../../rollout/guards/blockers';
 import type { SCHEMA_NAMES } from '../../run/choices';
@@ -34,6 +33,7 @@ import { isEncrypted, lostValues, refusedPatches } from '../../stack/talosCheck'
 import { missingPacks } from '../../stack/usersPacks';
 import { hostLoads, stackSummaryText } from '../../show/stackCheck';
 import { projectFrom, type CommonOptions } from './options';
+import { StackView } from '../../engine/view';
 
 /** `prox-ops config check`: lists all problems of the stack file, or summarizes the planned cluster. */
 export async function configCheckCommand(options: CommonOptions & { online?: boolean }): Promise<ExitCode> {
@@ -109,7 +109,7 @@ function isSetUp({ document }: CheckedStack): boolean {
 }
 
 function isUnbuilt(checked: CheckedStack, project: Project): Promise<boolean> {
-  return readState(readableStack(project)).then(
+  return new StackView(readableStack(project)).state().then(
     (state) => state.joinedNodes().length === 0,
     () => !isSetUp(checked),
   );
@@ -122,7 +122,9 @@ async function meantSecretsOf(
   project: Project,
 ): Promise<IsMeant | undefined> {
   if (!patchedMachines(config).some(({ documents }) => placeholderSecrets(documents).length > 0)) return undefined;
-  return readState(readableStack(project)).then(meantSecrets, () => (isSetUp(checked) ? undefined : () => false));
+  return new StackView(readableStack(project))
+    .state()
+    .then(meantSecrets, () => (isSetUp(checked) ? undefined : () => false));
 }
 
 async function withOtherStacks(checked: CheckedStack, project: Project): Promise<CheckedStack> {

@@ -4,6 +4,7 @@ import { SimulatedStack } from './engine/stack';
 import { Process } from './process';
 import { product } from './product';
 import { Scenario } from './scenario';
+import { answering } from './work';
 
 const { compareMachines, readRolloutContext } = product('build/driver/plan/rolloutContext');
 
@@ -32,5 +33,23 @@ describe('the reading of a plan', () => {
     assert.deepEqual(times(), [1, 1]);
     await read();
     assert.deepEqual(times(), [2, 2]);
+  });
+});
+
+describe('an upgrade of four nodes', () => {
+  it('lists all pods and all nodes, and reads the state, only as often as it has passes', async () => {
+    const site = await Scenario.start({ nodes: ['c1', 'w1', 'w2', 'w3'], method: 'upgrade' });
+    const lists: string[] = [];
+    answering(site.world, 'kubernetes', 'list', (answer, path: string, query = {}) => {
+      if (Object.keys(query).length === 0) lists.push(path);
+      return answer;
+    });
+    let reads = 0;
+    const exported = site.backend.exported.bind(site.backend);
+    site.backend.exported = (entries) => (entries || reads++, exported(entries));
+    await site.expect(0, site.change());
+    const times = (path: string) => lists.filter((one) => one === path).length;
+    const found = { pods: times('/api/v1/pods'), nodes: times('/api/v1/nodes'), state: reads };
+    assert.ok(found.pods <= PODS && found.nodes <= NODES_ && found.state <= STATE, JSON.stringify(found));
   });
 });

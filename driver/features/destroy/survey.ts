@@ -5,6 +5,7 @@ import { messageOf } from '../../run/exit';
 import { answerWithin } from '../../run/answerWithin';
 import { connectWithoutRetries } from '../../engine/access/access';
 import type { ReadableStack } from '../../engine/state/directRead';
+import { ClusterView } from '@prox-ops/operations/cluster/view';
 
 /** What a source reports about the cluster, or why it does not answer. */
 export interface SourceReport {
@@ -20,7 +21,7 @@ const ANSWER_TIMEOUT = 20_000;
 /** Reports which workloads and volumes will be deleted, if Kubernetes and LINSTOR still answer. Never throws. */
 export async function surveyLosses(stack: ReadableStack, access: ClusterAccess): Promise<SourceReport[]> {
   const session = (): Promise<Session> => connectWithoutRetries(stack, access);
-  const reports = [ask('Kubernetes', async () => podsText(await session()))];
+  const reports = [ask('Kubernetes', async () => podsText(new ClusterView(await session(), access.controlPlanes)))];
   if (access.linstor) reports.push(ask('LINSTOR', async () => volumesText(await session())));
   return Promise.all(reports);
 }
@@ -33,12 +34,9 @@ async function ask(source: string, look: () => Promise<string>): Promise<SourceR
   }
 }
 
-async function podsText({ kubernetes }: Session): Promise<string> {
-  const [claims, pods] = await Promise.all([
-    kubernetes.list('/api/v1/persistentvolumeclaims'),
-    kubernetes.list('/api/v1/pods'),
-  ]);
-  return `${counted(pods?.length ?? 0, 'pod')} and ${counted(claims?.length ?? 0, 'PersistentVolumeClaim')} will be deleted`;
+async function podsText(view: ClusterView): Promise<string> {
+  const [claims, pods] = await Promise.all([view.claims(), view.pods()]);
+  return `${counted(pods.length, 'pod')} and ${counted(claims.length, 'PersistentVolumeClaim')} will be deleted`;
 }
 
 async function volumesText({ linstor }: Session): Promise<string> {

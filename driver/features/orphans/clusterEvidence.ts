@@ -2,11 +2,12 @@ import { talosAddress, type Node as KubernetesNode } from '@prox-ops/operations/
 import type { LinstorNode, LinstorResource } from '@prox-ops/operations/clients/linstor/types';
 import type { Session } from '@prox-ops/operations/clients/session';
 import { TalosError } from '@prox-ops/operations/clients/talos';
-import { hostsOf, readEtcd, type EtcdView } from '@prox-ops/operations/cluster/etcdView';
+import { hostsOf, type EtcdView } from '@prox-ops/operations/cluster/etcdView';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import { askSource } from './evidence';
 import { connectWithoutRetries } from '../../engine/access/access';
 import type { ReadableStack } from '../../engine/state/directRead';
+import { ClusterView } from '@prox-ops/operations/cluster/view';
 
 /** The members that the cluster knows. A source that did not answer is absent, and listed in `unknown`. */
 export interface ClusterEvidence {
@@ -24,10 +25,11 @@ export async function gatherCluster(stack: ReadableStack, access: ClusterAccess)
   const found: ClusterEvidence = { answering: new Map(), unknown: [] };
   const session = await askSource(found, 'the cluster', () => connectWithoutRetries(stack, access));
   if (!session) return found;
+  const view = new ClusterView(session, access.controlPlanes);
   await Promise.all([
     askSource(found, 'Kubernetes', async () => {
-      found.nodes = (await session.kubernetes.list<KubernetesNode>('/api/v1/nodes')) ?? [];
-    }).then(() => askSource(found, 'etcd', () => gatherEtcd(found, session, access.controlPlanes))),
+      found.nodes = await view.nodes();
+    }).then(() => askSource(found, 'etcd', () => gatherEtcd(found, session, view))),
     askSource(found, 'LINSTOR', () => gatherLinstor(found, session)),
   ]);
   return found;
@@ -41,8 +43,8 @@ async function gatherLinstor(found: ClusterEvidence, { linstor }: Session): Prom
   found.resources = resources;
 }
 
-async function gatherEtcd(found: ClusterEvidence, { talos }: Session, controlPlanes: string[]): Promise<void> {
-  const view = await readEtcd(talos, controlPlanes);
+async function gatherEtcd(found: ClusterEvidence, { talos }: Session, cluster: ClusterView): Promise<void> {
+  const view = await cluster.etcd();
   for (const { id } of view.members.filter((member) => view.live.has(member.id))) found.answering.set(id, 'it answers');
   const unreachable = view.members.filter(({ id }) => !view.live.has(id));
   for (const member of unreachable) {

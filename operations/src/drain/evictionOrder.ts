@@ -14,6 +14,7 @@ import { DatabaseOrder, readDatabases } from './databaseOrder.js';
 import { MemberOrder } from './memberOrder.js';
 import { requireLease } from '../lease/rolloutLease.js';
 import type { NextAction } from '../runtime/findings/remedy.js';
+import { ClusterView } from '../cluster/view.js';
 
 /** Milliseconds for a controller to create the successor of a pod that is gone. It may have to be elected first. */
 const SUCCESSOR_WITHIN = 30_000;
@@ -40,10 +41,11 @@ export class EvictionOrder {
   static async of(step: Step, evict: Pod[]): Promise<EvictionOrder> {
     if (evict.length === 0) return new EvictionOrder(step, [], [], new Set(), [], [], []);
     const { kubernetes } = step.session;
-    const [pods = [], budgets = [], claims = []] = await Promise.all([
-      kubernetes.list<Pod>('/api/v1/pods'),
+    const view = ClusterView.of(step);
+    const [pods, budgets = [], claims] = await Promise.all([
+      view.pods(),
       kubernetes.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),
-      kubernetes.list<VolumeClaim>('/api/v1/persistentvolumeclaims'),
+      view.claims(),
     ]);
     const cluster = { pods, budgets, claims };
     const counts = ({ workload }: { workload: string }): boolean =>

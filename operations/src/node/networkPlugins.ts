@@ -16,6 +16,7 @@ import type { ServedByNode } from '../workloads/served.js';
 import { Downloads } from './downloads.js';
 import { FIX } from '../runtime/findings/remedy.js';
 import { podWarningEvents, referenceTo } from '../cluster/timeoutReasons.js';
+import { ClusterView } from '../cluster/view.js';
 
 const CNI_DIRECTORY = /^\/(etc|opt)\/cni(\/|$)/;
 
@@ -37,7 +38,7 @@ export async function waitForNetworkPlugins(step: Step): Promise<void> {
   const look = async (): Promise<PollResult<void>> => {
     const [{ progress }, found] = await Promise.all([requireLease(step), readNode(step)]);
     if (!found || !cordonedByUs(found) || !progress.served) return { done: undefined };
-    const pods = (await session.kubernetes.list<Pod>('/api/v1/pods')) ?? [];
+    const pods = await ClusterView.of(step).pods();
     const late = latePlugins(found, progress.served, pods).filter(
       ({ subject }) => !isAcceptedMissing(subject, settings),
     );

@@ -37,6 +37,7 @@ import { vmText } from '@prox-ops/operations/deletion/doomed';
 import { snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import { doubtText, type InterruptedCreation } from '../engine/vms/interruptedCreations';
 import { refuseCauses } from '../rollout/guards/causes';
+import { StackView } from '../engine/view';
 
 /** A command that changes something, with its arguments and options. */
 export interface Invocation {
@@ -221,7 +222,7 @@ export async function reconcileFirst(
 ): Promise<void> {
   const run = { stack, ...session };
   const interruptedVms = await reconcile({ ...run, keepInterruptedVms: true });
-  if (interruptedVms.length === 0) return refuseStaleState(stack);
+  if (interruptedVms.length === 0) return refuseStaleState(new StackView(stack));
   await preflight?.(interruptedVms);
   const names = named(
     interruptedVms.map(({ vm }) => vmText(vm)),
@@ -231,5 +232,5 @@ export async function reconcileFirst(
   if (!(await session.aside(() => confirmed(question, 'yes', yes)))) throw notConfirmed();
   await reconcile(run);
   session.log.noteChange();
-  await refuseStaleState(stack);
+  await refuseStaleState(new StackView(stack));
 }

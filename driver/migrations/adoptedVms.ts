@@ -16,15 +16,19 @@ import type { StateEntry } from '../engine/state/deployment';
 import { type CreatedVm, SET_BY_UPDATE } from '../engine/vms/describedVm';
 import { preview } from '../engine/pulumi/engine';
 import { recordDescribedVms, recordHeldVolumes, restoreEntries } from './describedVms';
-import { NODE_READY_TYPE, readState, type StackState, VM_TYPE } from '../engine/state/state';
+import { NODE_READY_TYPE, type StackState, VM_TYPE } from '../engine/state/state';
 import type { StateEditOptions } from '../engine/state/stateChange';
 
 /**
  * Makes ordinary VMs of those that a release up to 0.8 has adopted. It changes only the state, and can be repeated. The lists
  * `keep` protect the VMs until then, so remove them afterwards.
  */
-export async function migrateAdoptedVms(stack: Stack, names: string[], options: StateEditOptions): Promise<void> {
-  const state = await readState(stack);
+export async function migrateAdoptedVms(
+  stack: Stack,
+  state: StackState,
+  names: string[],
+  options: StateEditOptions,
+): Promise<void> {
   // An import cannot read this flag, and every update has kept it.
   const imported = names.filter((name) => {
     const vm = inputsOf(state, name, VM_TYPE);

@@ -81,7 +81,8 @@ async function finish(project: Project, dryRun: boolean): Promise<FinishedAdopti
   });
   if (dryRun) return { ...end, nodes };
   const listed = existing.filter((name) => config.adopted.nodes[name]?.keep.length);
-  const migrate = async (): Promise<void> => migrateAdoptedVms(await openStack(project), listed, { report: warn });
+  const migrate = async (): Promise<void> =>
+    migrateAdoptedVms(await openStack(project), state, listed, { report: warn });
   // Even a preview rewrites a stack file that lacks `encryptionsalt`.
   if (listed.length > 0) await keepingLayout(project.stackFile, migrate);
   await writeIfValid(project.stackFile, [...end.replaced, ...lists, ...editsOfEntries(config, state)]);

@@ -34,7 +34,7 @@ import { readDeletions } from './deletions';
 import { talosIn } from '../engine/access/clients';
 import { withKindOfMove } from './movedNodes';
 
-/** `machines`: see `compareMachines`. Without it, the state counts as right. */
+/** `machines`: see `readRolloutContext`. Without it, the state counts as right. */
 type Known = RolloutContext | (Pick<RolloutContext, 'config' | 'state'> & { machines?: Comparison | undefined });
 
 export type FullPlan = RollPlan & { pending: PlannedNode[] };

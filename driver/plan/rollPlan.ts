@@ -40,16 +40,15 @@ import {
   NODE_READY_TYPE,
   HEALTH_GATE_TYPE,
   IDENTITY_TYPE,
-  readState,
   VM_TYPE,
 } from '../engine/state/state';
-import { stackConfig } from '../stack/stackFile';
 import { againstApplied } from '../engine/vms/manualChanges';
 import { vmAddress } from '../engine/vms/doomed';
 import type { Deletion } from '../engine/vms/doomed';
 import type { PlannedDisk } from '@prox-ops/operations/runtime/contract/diskTerms';
 import { plannedDisk } from './plannedDisk';
 import { withUnrecordedMigrations } from '../engine/repairs/movedVms';
+import type { StackView } from '../engine/view';
 
 /** A change of one node, with what its method must know about the node's resources. */
 export interface PlannedNode extends PlannerChange {
@@ -161,13 +160,13 @@ export function remainingInRun(plan: Selected & Partial<RollPlan>): ResourceChan
  * @param replace names of nodes to replace even if nothing differs.
  */
 export async function planRoll(
-  stack: Stack,
+  view: StackView<Stack>,
   run: RunContext = {},
   policyPacks: string[] = [],
   replace: string[] = [],
 ): Promise<RollPlan> {
-  const state = await readState(stack);
-  const config = await stackConfig(stack);
+  const { stack } = view;
+  const [state, config] = [await view.state(), await view.config()];
   refuseRenamedNodes(config, state);
   const forced = replace.flatMap((name) => state.ofNode(name).find(({ type }) => type === VM_TYPE)?.urn ?? []);
   const changes = new ChangeSet();

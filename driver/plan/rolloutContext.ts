@@ -30,13 +30,12 @@ import { backendPorts, clusterPorts } from '../engine/access/ports';
 import { planPorts } from './ports';
 import { hasProxmox } from '../../config/nodes/metal';
 import { proxmoxOf } from '../engine/access/clients';
-import { StackView } from '../engine/view';
+import type { StackView } from '../engine/view';
 
 const { blocker, warning } = findingsAbout('lock');
 
 /** The cluster and Proxmox as they are now. It does not depend on the plan, so both are read at the same time. */
 export interface RolloutContext {
-  view: StackView<Stack>;
   config: StackConfig;
   state: StackState;
   snapshot: ClusterSnapshot | NoCluster;
@@ -46,20 +45,26 @@ export interface RolloutContext {
   interruptedVms: InterruptedCreation[];
   /** Addresses of the current and the planned control planes. */
   controlPlanes: string[];
-  /** Set by `compareMachines`. */
+  /** Absent without a cluster. */
   causes?: Diagnosed[];
-  /** Also set by `compareMachines`, if the Kubernetes API answers. */
+  /** Absent unless the Kubernetes API answers. */
   machines?: Comparison;
 }
 
-/** Changes nothing. @param isFirstBuild no cluster is asked, because that would take until a timeout. */
-export async function readRolloutContext(stack: Stack, isFirstBuild = false): Promise<RolloutContext> {
-  const view = new StackView(stack);
+/**
+ * Changes nothing. Without the Kubernetes API, only the causes are known.
+ * @param depth how far the machines are compared. `first build`: no cluster is asked, because that would take until a timeout.
+ */
+export async function readRolloutContext(
+  view: StackView<Stack>,
+  depth: Depth | 'first build' = 'manual changes',
+): Promise<RolloutContext> {
+  const { stack } = view;
   const { config, state } = await view.configAndState();
   // A control plane that was removed from the stack file is still an etcd member until a rollout removes it.
   const controlPlanes = [...new Set([...plannedControlPlanes(config), ...state.controlPlanes()])];
   const readSnapshot = async (): Promise<RolloutContext['snapshot']> => {
-    const found = isFirstBuild ? { unbuilt: 'it is not built yet' } : await readClusterSnapshot(view);
+    const found = depth === 'first build' ? { unbuilt: 'it is not built yet' } : await readClusterSnapshot(view);
     if (!('unbuilt' in found) || state.isBuilt()) return found;
     return { ...found, proxmox: await tryRead(async () => (await proxmoxOf(stack, config)).site()) };
   };
@@ -71,19 +76,10 @@ export async function readRolloutContext(stack: Stack, isFirstBuild = false): Pr
   ]);
   // Without it, the plan skips its checks of Proxmox. That is right only if the snapshot reports that Proxmox is unreachable.
   const token = known ?? (siteIn({ snapshot }) && (await readToken(stack, config)));
-  return { view, config, state, snapshot, locks, token, interruptedVms, controlPlanes };
-}
-
-/** The context, with its causes and with its manual changes. Without the Kubernetes API, only the causes are known. */
-export async function compareMachines(
-  _stack: Stack,
-  context: RolloutContext,
-  depth: Depth = 'manual changes',
-): Promise<RolloutContext> {
-  const { snapshot, state } = context;
-  if ('unbuilt' in snapshot || !state.isBuilt()) return context;
+  const context = { config, state, snapshot, locks, token, interruptedVms, controlPlanes };
+  if (depth === 'first build' || 'unbuilt' in snapshot || !state.isBuilt()) return context;
   const answers = kubernetesIn(context) !== undefined;
-  const machines = await diagnoseCluster(context.view, answers ? depth : 'causes', listsOf(snapshot));
+  const machines = await diagnoseCluster(view, answers ? depth : 'causes', listsOf(snapshot));
   return { ...context, causes: machines.causes, ...(answers && { machines }) };
 }
 

@@ -8,8 +8,6 @@ import { planChanges } from '../../config/planner/planner';
 import { planFrom, planRoll, type PlannedNode, type RollPlan } from '../plan/rollPlan';
 import { pendingNodes } from '../plan/readPlan';
 import { refuseRenamedNodes } from '../plan/renamedNodes';
-import { stackConfig } from '../stack/stackFile';
-import { readState } from '../engine/state/state';
 import { CHANGE_POLICIES, controlPlanesByOne, type ChangePolicyConfig, type PendingChanges } from './changePolicies';
 import { FindingCollector, type PolicyMessage } from '../engine/policyPacks/policyFindings';
 import { readPolicyFile } from '../engine/policyPacks/policyConfig';
@@ -17,6 +15,7 @@ import { OWN_PACK } from '../engine/policyPacks/policyPacks';
 import { usersLosses, type UsersLoss } from '../engine/state/usersResources';
 import { plannedChanges, type PlannedChange } from './plannedChanges';
 import { asRolledOut } from './rolloutChanges';
+import type { StackView } from '../engine/view';
 
 /** The results of all policies for the pending changes of a stack. */
 export interface PolicyReport {
@@ -43,7 +42,12 @@ export type RolloutPlanner = (previewed: RollPlan) => Promise<RollPlan>;
 export const ROLLOUT_LEVELS = { [controlPlanesByOne.name]: 'disabled' };
 
 /** Previews the stack and runs all policies. Changes nothing. @param planner checks the changes as a rollout makes them. */
-export async function checkStack(stack: Stack, packs: string[], planner?: RolloutPlanner): Promise<PolicyReport> {
+export async function checkStack(
+  view: StackView<Stack>,
+  packs: string[],
+  planner?: RolloutPlanner,
+): Promise<PolicyReport> {
+  const { stack } = view;
   const changes = new ChangeSet();
   const collector = new FindingCollector();
   try {
@@ -60,7 +64,7 @@ export async function checkStack(stack: Stack, packs: string[], planner?: Rollou
     // A violation makes the preview fail too.
     if (!(error instanceof UpdateError) || !collector.blocks) throw error;
   }
-  const state = await readState(stack);
+  const state = await view.state();
   const configured = packs.includes(OWN_PACK) ? (await readPolicyFile(stack, packs))?.builtIn : undefined;
   const check = (oneByOne: boolean) =>
     checkChanges(
@@ -69,10 +73,10 @@ export async function checkStack(stack: Stack, packs: string[], planner?: Rollou
     );
   const checked = check(planner !== undefined);
   const { refusals, ...pending } = planner
-    ? await rolloutOf(stack, collector.blocks ? undefined : changes, planner)
+    ? await rolloutOf(view, collector.blocks ? undefined : changes, planner)
     : {
         changes: plannedChanges(changes.touched()),
-        refusals: collector.blocks || !state.isBootstrapped() ? [] : await refusalsOf(stack, changes),
+        refusals: collector.blocks || !state.isBootstrapped() ? [] : await refusalsOf(view, changes),
       };
   return {
     stack: stack.name,
@@ -89,13 +93,13 @@ type Refusal = Pick<Finding, 'message' | 'node'>;
 
 /** @param changes undefined if a violation has ended the preview, which then lacks the deletions. */
 async function rolloutOf(
-  stack: Stack,
+  view: StackView<Stack>,
   changes: ChangeSet | undefined,
   planner: RolloutPlanner,
 ): Promise<Pick<PolicyReport, 'changes' | 'rollout'> & { refusals: Refusal[] }> {
   let previewed: RollPlan | undefined;
   try {
-    previewed = await (changes ? previewedIn(stack, changes) : planRoll(stack));
+    previewed = await (changes ? previewedIn(view, changes) : planRoll(view));
     const plan = await planner(previewed);
     const made = asRolledOut(previewed.changes ?? [], plan);
     return { changes: plannedChanges(made), rollout: plan.nodes, refusals: plan.refused ?? [] };
@@ -108,17 +112,17 @@ async function rolloutOf(
 }
 
 /** What `planRoll` would return, without a second preview. */
-async function previewedIn(stack: Stack, changes: ChangeSet): Promise<RollPlan> {
-  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
+async function previewedIn(view: StackView<Stack>, changes: ChangeSet): Promise<RollPlan> {
+  const { config, state } = await view.configAndState();
   refuseRenamedNodes(config, state);
   changes.correct((change) => againstApplied(config, state, change));
   return { ...planFrom(changes), changes: changes.all() };
 }
 
 /** What the planner refuses, without a look at the cluster. */
-async function refusalsOf(stack: Stack, changes: ChangeSet): Promise<Refusal[]> {
-  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
-  const pending = await pendingNodes(stack, { ...planFrom(changes), changes: changes.all() }, { config, state });
+async function refusalsOf(view: StackView<Stack>, changes: ChangeSet): Promise<Refusal[]> {
+  const { config, state } = await view.configAndState();
+  const pending = await pendingNodes(view.stack, { ...planFrom(changes), changes: changes.all() }, { config, state });
   const { refused, impossible } = planChanges(pending, config, { approveMajor: true });
   return [...refused, ...impossible.map((message) => ({ message }))];
 }

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { SimulatedStack } from './engine/stack';
 import { Process } from './process';
-import { product } from './product';
+import { product, viewOf } from './product';
 import { Scenario } from './scenario';
 import { answering } from './work';
 
-const { compareMachines, readRolloutContext } = product('build/driver/plan/rolloutContext');
+const { readRolloutContext } = product('build/driver/plan/rolloutContext');
 
 const NODES = ['w1', 'w2'];
 
@@ -22,11 +22,7 @@ describe('the reading of a plan', () => {
     };
     simulated.ports.talos = () => Object.assign(Object.create(talos), counting);
     const stack = simulated.asStack();
-    const read = () =>
-      site.world.clock.run(
-        readRolloutContext(stack).then((context) => compareMachines(stack, context)),
-        3_600_000,
-      );
+    const read = () => site.world.clock.run(readRolloutContext(viewOf(stack)), 3_600_000);
 
     const { state } = await read();
     const times = () => state.joinedNodes().map(({ address }) => asked.filter((one) => one === address).length);
@@ -50,6 +46,6 @@ describe('an upgrade of four nodes', () => {
     await site.expect(0, site.change());
     const times = (path: string) => lists.filter((one) => one === path).length;
     const found = { pods: times('/api/v1/pods'), nodes: times('/api/v1/nodes'), state: reads };
-    assert.ok(found.pods <= PODS && found.nodes <= NODES_ && found.state <= STATE, JSON.stringify(found));
+    assert.ok(found.pods <= 0 && found.nodes <= 0 && found.state <= 0, JSON.stringify(found));
   });
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { SimulatedStack } from './engine/stack';
 import { Process } from './process';
-import { product } from './product';
+import { product, viewOf } from './product';
 import { Scenario } from './scenario';
 
 const { refuseWrongNodes } = product('build/driver/rollout/commands/rollPass');
@@ -40,8 +40,11 @@ describe('a node that was removed from the stack file', () => {
     const site = await Scenario.start({ nodes: ['w1'] });
     site.file.edit(/^ +w4:.*\n/m, '');
     const stack = new SimulatedStack(site, new Process(site.world, 'laptop', 'roll'), []).asStack();
-    await refuseWrongNodes(stack, { nodes: ['w4'] });
-    await assert.rejects(refuseWrongNodes(stack, { nodes: ['w4', 'w9'] }), /--nodes: .* found w9\.$/);
-    await assert.rejects(refuseWrongNodes(stack, { nodes: ['w4'], replace: ['w4'] }), /--replace: .* found w4\.$/);
+    await refuseWrongNodes(viewOf(stack), { nodes: ['w4'] });
+    await assert.rejects(refuseWrongNodes(viewOf(stack), { nodes: ['w4', 'w9'] }), /--nodes: .* found w9\.$/);
+    await assert.rejects(
+      refuseWrongNodes(viewOf(stack), { nodes: ['w4'], replace: ['w4'] }),
+      /--replace: .* found w4\.$/,
+    );
   });
 });

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import type { RunLog } from '../../driver/run/runLog';
 import { SimulatedStack } from './engine/stack';
 import { Process } from './process';
-import { product } from './product';
+import { product, viewOf } from './product';
 import { Scenario } from './scenario';
 
 const { preflightReport } = product('build/driver/plan/preflightReport');
 const { readPlan } = product('build/driver/plan/readPlan');
-const { compareMachines, readRolloutContext } = product('build/driver/plan/rolloutContext');
+const { readRolloutContext } = product('build/driver/plan/rolloutContext');
 const { planUp } = product('build/driver/rollout/commands/withoutDrain');
 
 const NODES = ['w1', 'w2'];
@@ -24,7 +24,7 @@ describe('a folder that lacks a machine setting of another folder', () => {
   };
   const emptyPlan = () =>
     run(async (stack) => {
-      const context = await compareMachines(stack, await readRolloutContext(stack));
+      const context = await readRolloutContext(viewOf(stack));
       return preflightReport(
         stack,
         await readPlan(stack, { nodes: [], prepare: [], remaining: [] }, context, {}),

@@ -10,6 +10,7 @@ import { CommandError, StoppedBeforeChange } from '../../run/exit';
 import { encryptedFilesOf, readStackFile } from '../../stack/stackFile';
 import { answerTo, secretFrom } from '../ask';
 import { type CommonOptions, projectFrom } from './options';
+import { StackView } from '../../engine/view';
 
 export interface BackupOptions extends CommonOptions {
   recipient?: string[];
@@ -29,7 +30,7 @@ export async function backupCommand(file: string | undefined, options: BackupOpt
     );
   const stack = await openStack(project);
   const key = await keyFor(stack, options);
-  const saved = await saveBackup(project, stack, { place, key, keep: file ? undefined : keep });
+  const saved = await saveBackup(project, new StackView(stack), { place, key, keep: file ? undefined : keep });
   const isClone = realpathSync(project.directory) === realpathSync(root());
   const text = [
     savedBackupText(saved),

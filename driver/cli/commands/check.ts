@@ -13,10 +13,11 @@ import { ExitCode } from '../../run/exit';
 import { openStack } from '../../engine/project/project';
 import { previewRollbacks } from '../../features/backup/rollbacks';
 import { addSummary } from '../../features/automation/ci/job';
-import { compareMachines, readRolloutContext } from '../../plan/rolloutContext';
+import { readRolloutContext } from '../../plan/rolloutContext';
 import { planAsRoll } from '../../rollout/commands/previewAsRoll';
 import { withPlanOptions } from './planOptions';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
+import { StackView } from '../../engine/view';
 
 export interface CheckCommandOptions extends CommonOptions, PolicyOptions {
   /** Check the changes as a rollout makes them, one node at a time. */
@@ -38,7 +39,8 @@ export async function checkCommand(options: CheckCommandOptions): Promise<ExitCo
   const files = filesToWrite(options.out, FORMATS);
   const stack = await openStack(project, true);
   if (options.roll === true) await previewRollbacks(project, stack);
-  const report = await checkStack(stack, packsFor(options), options.roll === true ? plannerOf(stack) : undefined);
+  const view = new StackView(stack);
+  const report = await checkStack(view, packsFor(options), options.roll === true ? plannerOf(view) : undefined);
   const lines = linesOf(project.stackFile, await readFile(project.stackFile, 'utf8'));
   for (const file of files) replaceFile(file, FORMATS[extname(file)]?.(report, lines) ?? '');
   addSummary(markdownReport(report, lines));
@@ -47,9 +49,10 @@ export async function checkCommand(options: CheckCommandOptions): Promise<ExitCo
 }
 
 /** Plans as `prox-ops plan` does without flags. */
-function plannerOf(stack: Stack): RolloutPlanner {
+function plannerOf(view: StackView<Stack>): RolloutPlanner {
+  const { stack } = view;
   return async (previewed) => {
-    const cluster = await compareMachines(stack, await readRolloutContext(stack));
+    const cluster = await readRolloutContext(view);
     return planAsRoll(stack, previewed, cluster, withPlanOptions(stack, {}));
   };
 }

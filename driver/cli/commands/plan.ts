@@ -22,6 +22,7 @@ import { withPlanOptions, type PlanFlags } from './planOptions';
 import { type ExitCodeFlag, exitCodeOfPlan } from '../pending';
 import { hasOutdatedComponents, plannedComponents } from '../../rollout/cluster/talosManifests';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
+import { StackView } from '../../engine/view';
 
 export interface PlanCommandOptions extends CommonOptions, PlanFlags, ExitCodeFlag {
   /** Files to write. The file extension selects the format. */
@@ -47,8 +48,9 @@ export async function planCommand(
   const stack = await openStack(project);
   await previewRollbacks(project, stack);
   const options = withPlanOptions(stack, flags);
-  await refuseWrongNodes(stack, options);
-  const { previewed, cluster } = await previewAsRoll(stack, options.replace);
+  const view = new StackView(stack);
+  await refuseWrongNodes(view, options);
+  const { previewed, cluster } = await previewAsRoll(view, options.replace);
   const plan = await planAsRoll(stack, previewed, cluster, options);
   refuseCurrent(plan, options.nodes);
   plan.components = await plannedComponents(stack, { ...plan, nodes: plan.pending }, cluster);

@@ -19,7 +19,7 @@ import { stackConfig } from '../../stack/stackFile';
 import { confirmed } from '../ask';
 import { checkSituation, Refused } from '../situation/check';
 import { projectFrom, type CommonOptions } from './options';
-import { readState } from '../../engine/state/state';
+import { StackView } from '../../engine/view';
 
 export interface PowerCommandOptions extends CommonOptions {
   talosconfig?: string;
@@ -69,7 +69,8 @@ async function logged(
   const project = projectFrom(options);
   const stack = readableStack(project);
   // In a power cut, the key of sops may be out of reach.
-  const config = await stackConfig(stack, { runsSops: false });
+  const view = new StackView(stack);
+  const config = await view.config({ runsSops: false });
   secrets.addEnvironment(process.env);
   const runId = newRunId();
   const log = new RunLog(project.directory, runId);
@@ -95,7 +96,7 @@ async function logged(
       command === 'start' ? inTimeAfter(credentials, reading) : inTime(reading);
     const [access, state] = await Promise.all([
       credentials,
-      options.talosconfig === undefined ? ofState(readState(stack)).catch(() => undefined) : undefined,
+      options.talosconfig === undefined ? ofState(view.state()).catch(() => undefined) : undefined,
       tool,
       // With --talosconfig, the state has no say. One that is late has none either.
       options.talosconfig === undefined &&

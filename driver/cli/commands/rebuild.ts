@@ -56,7 +56,7 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
     if (options.json !== true) say(`Nothing to rebuild: every node exists. To check the cluster: ${proxOps('health')}`);
     return ExitCode.ok;
   }
-  await refuseBeforePreview('rebuild', stack, config);
+  await refuseBeforePreview('rebuild', view);
   const { name } = config.cluster;
   const etcd = snapshot === undefined ? 'with an empty etcd' : `with etcd from ${describeSnapshot(snapshot)}`;
   const question =

@@ -17,7 +17,6 @@ import { planPorts } from '../../plan/ports';
 import { applyWithoutDrain, confirmUp, NeedsRollout } from '../../rollout/commands/withoutDrain';
 import { openStack, type Project } from '../../engine/project/project';
 import { requireAddOnFiles } from '../../stack/firstBuildFiles';
-import { stackConfig } from '../../stack/stackFile';
 import { refuseBeforePreview } from '../../rollout/guards/blockers';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { refuseOldDataDisks } from '../../features/rebuild/emptyEtcd';
@@ -30,7 +29,7 @@ import { NOTHING_SEEN, type SeenInUpdate, updateAll } from '../updateAll';
 import { whyNotDone } from '../../rollout/guards/inEffect';
 import type { RollPlan } from '../../plan/rollPlan';
 import type { RunSession } from '../../run/session';
-import { readState, type StackState } from '../../engine/state/state';
+import type { StackState } from '../../engine/state/state';
 import { readSituation, type SituationFinding, situationText } from '../situation/read';
 import { projectFrom, type RunOptions } from './options';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -60,6 +59,7 @@ interface UpRun {
   project: Project;
   session: RunSession;
   run: RunSession & NodeUpdateOptions & { policyPacks: string[]; planDigest: string };
+  view: StackView<Stack>;
   config: StackConfig;
   files: PlannedFiles;
   /** The cluster was not built when this run began. */
@@ -72,7 +72,7 @@ interface UpRun {
 export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
   const project = projectFrom(options);
   const stack = await openStack(project, true);
-  return withDefaultRegion(stack, () => runUp(options, project, stack));
+  return withDefaultRegion(new StackView(stack), () => runUp(options, project, stack));
 }
 
 async function runUp(options: UpCommandOptions, project: Project, stack: Stack): Promise<ExitCode> {
@@ -100,27 +100,28 @@ async function checkProject(
 ): Promise<UpRun> {
   const files = await PlannedFiles.read(project);
   const policyPacks = packsFor(options, session.log);
-  const found = await readState(stack);
+  const view = new StackView(stack);
+  const found = await view.state();
   const isNew = !found.isBuilt();
   const pending = new RecordFile(project.directory, stack.name).pendingSnapshot();
   if (pending && (pending.begun || (isNew && options.empty !== true))) refuseEmptyEtcd(pending);
-  const [token, config] = await Promise.all([proxmoxToken(stack), stackConfig(stack)]);
+  const [token, config] = await Promise.all([proxmoxToken(stack), view.config()]);
   for (const warning of isNew ? requireAddOnFiles(config, project.directory) : [])
     session.log.notice('add-ons', warning);
-  await refuseBeforePreview('up', stack, config);
+  await refuseBeforePreview('up', view);
   if (isNew && hasProxmox(config)) await refuseOldProxmox(clusterPorts(stack).proxmox(config.proxmox.endpoint, token));
   const { planDigest, programDigest } = planPorts(stack);
   const run = { ...session, stack, policyPacks, planDigest: planDigest(stack), programDigest: programDigest(stack) };
-  return { options, project, session, run, config, files, isNew, found };
+  return { options, project, session, run, view, config, files, isNew, found };
 }
 
 /** Cleans up after a killed run, and adds to the state what the plan needs. */
-async function repairState({ options, session, run, config, isNew }: UpRun): Promise<void> {
+async function repairState({ options, session, run, view, config, isNew }: UpRun): Promise<void> {
   const { stack, log, signal } = run;
   await reconcileFirst(stack, session, options.yes, (interruptedVms) => planBuild(run, config, interruptedVms));
-  await addOwnershipTags(stack, { report: log.reconciled, signal, noteChange: () => log.noteChange() });
+  await addOwnershipTags(view, { report: log.reconciled, signal, noteChange: () => log.noteChange() });
   if (isNew) await importEncryptedSecrets(stack, config, log.reconciled);
-  const state = await readState(stack);
+  const state = await view.state();
   if (!isNew && !state.hasCredentials()) await recordCredentials(stack, state, { report: log.reconciled });
 }
 
@@ -172,7 +173,7 @@ async function applyPlan(up: UpRun, planned: PlannedBuild): Promise<SeenInUpdate
 }
 
 /** In the state, in Proxmox, in the cluster and in a backup. */
-async function recordResult({ project, run, config, files, isNew }: UpRun, seen: SeenInUpdate): Promise<void> {
+async function recordResult({ project, run, view, config, files, isNew }: UpRun, seen: SeenInUpdate): Promise<void> {
   const { stack, log, signal } = run;
   await noteFullUpdate(run);
   // The cluster runs, so the snapshot of an earlier or abandoned teardown is out of date.
@@ -180,8 +181,8 @@ async function recordResult({ project, run, config, files, isNew }: UpRun, seen:
   if (record.pendingSnapshot()) record.remove();
   await files.record({ isComplete: true });
   // The holders of an earlier cluster have their proof now.
-  if (isNew) await addOwnershipTags(stack, { report: log.reconciled, signal });
-  if (!(await readState(stack)).hasCredentials()) throw new CommandError(withoutExports());
+  if (isNew) await addOwnershipTags(view, { report: log.reconciled, signal });
+  if (!(await view.state()).hasCredentials()) throw new CommandError(withoutExports());
   if (seen.hasChanged && config.addons.driverAccess)
     await bestEffort(log, 'condition', async () => reportBuilt(await connectKubernetes(stack, config), Date.now()));
   await new RunBackups(project, stack, log).after();

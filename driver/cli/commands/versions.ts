@@ -1,4 +1,3 @@
-import { runningImages } from '@prox-ops/operations/node/runningImages';
 import { nodeState } from '@prox-ops/operations/node/status';
 import { installedExtensions } from '@prox-ops/operations/preflight/rules/versions/installed';
 import semver from 'semver';
@@ -49,11 +48,13 @@ export async function versionsCommand(
 export async function installedVersions(view: StackView): Promise<InstalledVersions> {
   const [config, cluster] = [await view.config(), await view.cluster()];
   const addresses = Object.fromEntries(planCluster(config).nodes.map(({ name, address }) => [name, address]));
-  const [nodes, extensions, images] = await Promise.all([
+  const [nodes, extensions, pods] = await Promise.all([
     cluster.nodes(),
     installedExtensions(cluster.session.talos, addresses),
-    runningImages(cluster),
+    cluster.pods(),
   ]);
+  const containers = pods.flatMap(({ spec }) => [...(spec?.containers ?? []), ...(spec?.initContainers ?? [])]);
+  const images = [...new Set(containers.flatMap(({ image }) => image ?? []))].sort();
   return { nodes: nodes.map(nodeState), extensions, images };
 }
 

@@ -13,11 +13,10 @@ import { counted } from '@prox-ops/operations/runtime/words';
 import { OWN_DESCRIPTION } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { Blocked } from '../../run/exit';
-import { stackConfig } from '../../stack/stackFile';
 import { editedOutputs, plain, type StateEntry } from '../state/deployment';
 import { doomedVm, ownVms, witnessesOf } from '../vms/doomed';
 import { hasOwnershipTag, ownerIn } from '../state/owner';
-import { readState, type StackState, type StateResource, VM_TYPE } from '../state/state';
+import { type StackState, type StateResource, VM_TYPE } from '../state/state';
 import { type StateEditOptions, setInState } from '../state/stateChange';
 import type { StackView } from '../view';
 
@@ -27,17 +26,18 @@ import type { StackView } from '../view';
  * @throws Blocked if Proxmox refuses the tag, because it would also refuse the next VM of a node.
  */
 export async function addOwnershipTags(
-  stack: Stack,
+  view: StackView<Stack>,
   options: StateEditOptions & { noteChange?: () => void },
 ): Promise<void> {
-  const state = await readState(stack);
+  const { stack } = view;
+  const state = await view.state();
   const [owner, vms] = [ownerIn(state), ownVms(state)];
   // A write would drop the operations of a killed engine.
   if (owner === undefined || vms.length === 0 || state.pendingOperations().length > 0) return;
   const witnesses = await witnessesOf(stack, state);
   const rows = await machines(witnesses.api).catch(onError([ProxmoxError], () => []));
   const tagger = new Tagger(state, witnesses, rows, owner);
-  await tagger.tagAll((await stackConfig(stack)).cluster.name);
+  await tagger.tagAll((await view.config()).cluster.name);
   if (tagger.count > 0) {
     options.noteChange?.();
     options.report(`marked ${counted(tagger.count, 'VM')} in Proxmox as belonging to this cluster`);

@@ -16,13 +16,13 @@ import { hasProxmox } from '../../../config/nodes/metal';
 import { planCluster, readDescription, type NodePlan } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { Blocked } from '../../run/exit';
-import { stackConfig } from '../../stack/stackFile';
 import { plain } from '../state/deployment';
 import { ownerIn } from '../state/owner';
-import { readState, type StackState, VM_TYPE } from '../state/state';
+import { type StackState, VM_TYPE } from '../state/state';
 import { otherCaFindings } from '../access/otherCas';
 import { looksLikeOurs } from '@prox-ops/operations/deletion/identity';
 import { proxmoxOf } from '../access/clients';
+import type { StackView } from '../view';
 
 /*
  * Every VM shows in its description which releases the last update gave it. Pulumi compares the stack
@@ -54,8 +54,10 @@ export async function staleFindings(
 }
 
 /** Call before the first change of a run. @throws Blocked if the run could downgrade a node, leave one out, or give it old CAs. */
-export async function refuseStaleState(stack: Stack): Promise<void> {
-  const [state, config, proxmox] = await Promise.all([readState(stack), stackConfig(stack), proxmoxOf(stack)]);
+export async function refuseStaleState(view: StackView<Stack>): Promise<void> {
+  const { stack } = view;
+  const { config, state } = await view.configAndState();
+  const proxmox = await proxmoxOf(stack, config);
   const [findings, [other], rows] = await Promise.all([
     staleFindings(state, planCluster(config).nodes, proxmox),
     otherCaFindings(stack, state),

@@ -4,13 +4,12 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { requireBackend } from '../../engine/project/backend';
 import { passphraseIn } from '../../engine/project/passphrase';
 import type { Project } from '../../engine/project/project';
-import { readState } from '../../engine/state/state';
 import { Blocked, messageOf } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
-import { stackConfig } from '../../stack/stackFile';
 import type { SavedBackup } from '../../run/results';
 import { configuredKey, lacksText, saveBackup, savedBackupText, unfinishedWork } from './save';
 import { folderAt, folderInStateBucket } from './store';
+import { StackView } from '../../engine/view';
 
 const NO_KEY = 'there is no key to encrypt it. Set backup.recipients, or the secret backupPassphrase';
 
@@ -56,30 +55,32 @@ export class RunBackups {
 
   private async save(): Promise<void> {
     const { project, stack } = this;
-    const { destination, keep } = (await stackConfig(stack)).backup ?? {};
+    const view = new StackView(stack);
+    const { destination, keep } = (await view.config()).backup ?? {};
     if (destination === undefined || this.skips) return;
     // The run that began this work has saved one.
-    const unfinished = unfinishedWork(await readState(stack));
+    const unfinished = unfinishedWork(await view.state());
     if (unfinished !== undefined) return this.notice(`none saved, because ${unfinished}`);
     const key = await configuredKey(stack);
     if (!key) throw new Blocked(`No backup was saved, because ${NO_KEY}.`);
     const place = { store: folderAt(destination, project.directory) };
-    this.report(await saveBackup(project, stack, { place, key, keep }));
+    this.report(await saveBackup(project, view, { place, key, keep }));
   }
 
   /** The etcd snapshots of a temporary run are gone after it. The archive has one from before the first change. */
   private async saveWithState(): Promise<void> {
     const { project, stack } = this;
-    if (!this.isTemporary || this.skips || (await stackConfig(stack)).backup?.destination !== undefined) return;
+    const view = new StackView(stack);
+    if (!this.isTemporary || this.skips || (await view.config()).backup?.destination !== undefined) return;
     const { url } = requireBackend(project.directory);
     const store = folderInStateBucket(url, project);
     if (!store && !url.startsWith('file:')) throw new Error(NO_BUCKET);
-    if (!store || unfinishedWork(await readState(stack)) !== undefined) return;
+    if (!store || unfinishedWork(await view.state()) !== undefined) return;
     // With this passphrase, the state already opens the whole cluster.
     const passphrase = await passphraseIn(process.env, project.directory);
     const key = (await configuredKey(stack)) ?? (passphrase ? { passphrase } : undefined);
     if (!key) throw new Error(NO_KEY);
-    this.report(await saveBackup(project, stack, { place: { store }, key, keep: KEPT_WITH_STATE }));
+    this.report(await saveBackup(project, view, { place: { store }, key, keep: KEPT_WITH_STATE }));
   }
 
   private report(saved: SavedBackup): void {

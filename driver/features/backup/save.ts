@@ -15,7 +15,7 @@ import { requireBackend, shownBackend } from '../../engine/project/backend';
 import { passphraseIn } from '../../engine/project/passphrase';
 import type { Project } from '../../engine/project/project';
 import { decryptedConfig } from '../../engine/access/stackSecrets';
-import { readState, type StackState } from '../../engine/state/state';
+import type { StackState } from '../../engine/state/state';
 import type { Deployment } from '../../engine/state/deployment';
 import { waitingFor } from '../../run/activity';
 import { Blocked, messageOf } from '../../run/exit';
@@ -32,6 +32,7 @@ import { lastBackup } from './lastBackup';
 import { projectContents } from './projectFiles';
 import { archiveName, type ArchiveLocation, pruneArchives, ReadFailure, storedBytes } from './store';
 import { talosOf } from '../../engine/access/clients';
+import type { StackView } from '../../engine/view';
 
 /** The key that the stack file names, if any. */
 export async function configuredKey(stack: Stack): Promise<EncryptionKey | undefined> {
@@ -59,17 +60,18 @@ interface Target {
 }
 
 /** Saves an archive. Changes nothing in the cluster. @throws CommandError; then no archive is left. */
-export function saveBackup(project: Project, stack: Stack, target: Target): Promise<SavedBackup> {
-  return waitingFor('Saving the backup', () => save(project, stack, target));
+export function saveBackup(project: Project, view: StackView<Stack>, target: Target): Promise<SavedBackup> {
+  return waitingFor('Saving the backup', () => save(project, view, target));
 }
 
-async function save(project: Project, stack: Stack, { place, key, keep }: Target): Promise<SavedBackup> {
+async function save(project: Project, view: StackView<Stack>, { place, key, keep }: Target): Promise<SavedBackup> {
+  const [{ stack }, config] = [view, await view.config()];
   const warnings: string[] = [];
   const warn = (what: string) => (error: unknown) => void warnings.push(`${what}: ${messageOf(error)}`);
-  const folder = await scratchFolder(settingsOfSteps(stack, await stackConfig(stack)).snapshotDirectory);
+  const folder = await scratchFolder(settingsOfSteps(stack, config).snapshotDirectory);
   try {
-    const { files, lacks } = projectContents(project, await stackConfig(stack));
-    const archive: Archive = { ...(await collect(project, stack, folder)), files };
+    const { files, lacks } = projectContents(project, config);
+    const archive: Archive = { ...(await collect(project, view, folder)), files };
     // A cluster without an API server needs a backup, too.
     const flux = await fluxText(stack).catch(warn('The objects of Flux are only in its etcd snapshot'));
     if (flux) archive.flux = flux;
@@ -136,9 +138,9 @@ export async function writeArchive(
 }
 
 /** @param folder for the snapshot. */
-async function collect(project: Project, stack: Stack, folder: string): Promise<Omit<Archive, 'files'>> {
-  const config = await stackConfig(stack);
-  const state = await readState(stack);
+async function collect(project: Project, view: StackView<Stack>, folder: string): Promise<Omit<Archive, 'files'>> {
+  const { stack } = view;
+  const { config, state } = await view.configAndState();
   const held = await heldSecrets(stack);
   const unfinished = unfinishedWork(state);
   if (unfinished !== undefined || !held)

@@ -50,7 +50,7 @@ export async function build(
       // A machine may have accepted the bootstrap of an earlier run, and have started etcd since the plan.
       const controlPlanes = planCluster(config).controlPlanes.map(({ name }) => name);
       const kept = controlPlanes.filter((name) => !blank.some((one) => one.name === name));
-      if (!(await hasUnrecordedEtcd(stack, config, kept))) throw error;
+      if (!(await hasUnrecordedEtcd(stack, config, await readState(stack), kept))) throw error;
       await recordRunningEtcd(run, config);
       await update({ onEvent });
     }
@@ -103,7 +103,7 @@ async function watched(
   let machines: FirstBuildClients | undefined;
   const ask = async (node: NodePlan): Promise<JoinProgress> =>
     readJoinProgress({
-      ...(machines ??= await firstBuildClients(stack, config)),
+      ...(machines ??= await firstBuildClients(stack, config, await readState(stack))),
       node,
       cluster: config.cluster,
       endpoint,

@@ -1,18 +1,18 @@
 import { REGION, ZONE } from '@prox-ops/operations/clients/topology';
-import type { Stack } from '@pulumi/pulumi/automation';
 import { freeRegion } from '../../../config/nodes/topology';
 import type { StackConfig } from '../../../config/schema';
 import { warn } from '../../../tools/print';
-import { readState } from '../../engine/state/state';
 import { stackConfig, stackFileOf, writeIfValid } from '../../stack/stackFile';
+import type { StackView } from '../../engine/view';
 
 /**
  * Gives a cluster that does not exist yet a `proxmox.region`, so that its storage systems know the hosts. The schema cannot have
  * that default, because it would change the labels of every existing cluster. So the stack file records it.
  */
-export async function withDefaultRegion<T>(stack: Stack, build: () => Promise<T>): Promise<T> {
+export async function withDefaultRegion<T>(view: StackView, build: () => Promise<T>): Promise<T> {
+  const { stack } = view;
   const isEmpty = async (): Promise<boolean> =>
-    !(await readState(stack)).resources().some(({ type }) => type.startsWith('prox-ops:'));
+    !(await view.state()).resources().some(({ type }) => type.startsWith('prox-ops:'));
   // The build reports what is wrong with the file or the state.
   const region = await stackConfig(stack, {}).then(defaultRegion, () => undefined);
   if (region === undefined || !(await isEmpty().catch(() => false))) return build();

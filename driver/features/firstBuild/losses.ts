@@ -9,6 +9,7 @@ import type { StackConfig } from '../../../config/schema';
 import { doubtText } from '../../engine/vms/interruptedCreations';
 import { firstBuildClients } from './machines';
 import type { PlannedBuild } from './planBuild';
+import type { StackState } from '../../engine/state/state';
 
 /**
  * The confirmation prompt that `up` must show before it deletes VMs without proof. Saves etcd, if that is lost.
@@ -17,7 +18,7 @@ import type { PlannedBuild } from './planBuild';
 export async function promptAboutLosses(
   stack: Stack,
   config: StackConfig,
-  { plan: { deletions = [] }, first }: PlannedBuild,
+  { plan: { deletions = [] }, state, first }: PlannedBuild,
 ): Promise<string | undefined> {
   const doubtful = deletions.filter((one) => doubtText(one) !== '');
   const members = first?.losesEtcd ?? [];
@@ -26,13 +27,19 @@ export async function promptAboutLosses(
   const vms = (doubtful.length > 0 ? doubtful : deletions).map(({ vm }) => vmText(vm));
   return [
     ...doubtful.map((one) => doubtText(one).trim()),
-    ...(members.length > 0 ? [await saveEtcd(stack, config, members, addresses)] : []),
+    ...(members.length > 0 ? [await saveEtcd(stack, config, state, members, addresses)] : []),
     `Delete ${named(vms, Infinity)}?`,
   ].join('\n');
 }
 
-async function saveEtcd(stack: Stack, config: StackConfig, members: string[], addresses: string[]): Promise<string> {
-  const { talos } = await firstBuildClients(stack, config);
+async function saveEtcd(
+  stack: Stack,
+  config: StackConfig,
+  state: StackState,
+  members: string[],
+  addresses: string[],
+): Promise<string> {
+  const { talos } = await firstBuildClients(stack, config, state);
   const folder = snapshotFolder(stack.workspace.workDir, config.rollout.snapshotDirectory);
   const save = async (address: string): Promise<string> => {
     // The snapshot would wait for minutes on a machine whose etcd has not started.

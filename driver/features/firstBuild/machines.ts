@@ -10,7 +10,7 @@ import type { StackConfig } from '../../../config/schema';
 import { hostOf } from '../../../config/values/ip';
 import { clusterPorts } from '../../engine/access/ports';
 import { credentialsIn } from '../../engine/repairs/unfinishedBuild';
-import { readState } from '../../engine/state/state';
+import type { StackState } from '../../engine/state/state';
 import { secrets } from '../../run/secretFilter';
 import { proxmoxOf } from '../../engine/access/clients';
 
@@ -20,8 +20,12 @@ export interface FirstBuildClients {
 }
 
 /** The clients for a cluster that has no outputs yet. Call it once the state has a node. */
-export async function firstBuildClients(stack: Stack, config: StackConfig): Promise<FirstBuildClients> {
-  const { talosconfig } = credentialsIn(await readState(stack));
+export async function firstBuildClients(
+  stack: Stack,
+  config: StackConfig,
+  state: StackState,
+): Promise<FirstBuildClients> {
+  const { talosconfig } = credentialsIn(state);
   if (talosconfig === undefined) throw new Error('The state has no talosconfig yet.');
   secrets.addDocument(talosconfig);
   return { talos: clusterPorts(stack).talos(talosconfig), proxmox: await proxmoxOf(stack, config) };

@@ -1,7 +1,7 @@
 import { nodePath } from '@prox-ops/operations/node/cordon';
 import type { StackConfig } from '../../../config/schema';
 import { connectKubernetes } from '../../engine/access/access';
-import { NODE_READY_TYPE, readState, type StackState, VM_TYPE } from '../../engine/state/state';
+import { NODE_READY_TYPE, type StackState, VM_TYPE } from '../../engine/state/state';
 import { readRolloutContext } from '../../plan/rolloutContext';
 import { type PlannedNode, planRoll, type RollPlan } from '../../plan/rollPlan';
 import { planUp, withoutBegun } from '../../rollout/commands/withoutDrain';
@@ -12,9 +12,12 @@ import { type Continuation, decideContinuation } from './halfBuilt';
 import { plannedFor, surveyBuild } from './survey';
 import type { InterruptedCreation } from '../../engine/vms/interruptedCreations';
 import { deletionFindings, readDeletions } from '../../plan/deletions';
+import { StackView } from '../../engine/view';
 
 export interface PlannedBuild {
   plan: RollPlan;
+  /** From which it was made. */
+  state: StackState;
   /** The changes of settings among it. */
   changes: PlannedNode[];
   /** Only while no node has joined. */
@@ -30,8 +33,10 @@ export async function planBuild(
   config: StackConfig,
   interruptedVms: InterruptedCreation[] = [],
 ): Promise<PlannedBuild> {
-  const isBuilt = (await readState(run.stack)).isBuilt();
-  return (isBuilt ? planMore : planFirst)(run, config, interruptedVms);
+  const view = new StackView(run.stack);
+  return (await view.state()).isBuilt()
+    ? planMore(run, config, interruptedVms)
+    : planFirst(run, view, config, interruptedVms);
 }
 
 async function planMore(
@@ -39,24 +44,24 @@ async function planMore(
   config: StackConfig,
   interruptedVms: InterruptedCreation[],
 ): Promise<PlannedBuild> {
-  const { plan, changes } = await planUp(run, config, interruptedVms);
-  const state = await readState(run.stack);
+  const { plan, state, changes } = await planUp(run, config, interruptedVms);
   const corrected = await correctedWorkers(run, config, state, plan);
-  if (corrected.length === 0) return { plan, changes };
+  if (corrected.length === 0) return { plan, state, changes };
   const renewed = await withNewVms(run, plan, corrected, state);
   refuse(deletionFindings(renewed.deletions ?? [], interruptedVms).filter(({ severity }) => severity === 'blocker'));
-  return { plan: renewed, changes };
+  return { plan: renewed, state, changes };
 }
 
 async function planFirst(
   run: NodeUpdateOptions,
+  view: StackView<NodeUpdateOptions['stack']>,
   config: StackConfig,
   interruptedVms: InterruptedCreation[],
 ): Promise<PlannedBuild> {
   const { stack, policyPacks } = run;
-  const state = await readState(stack);
+  const state = await view.state();
   const context = { ...contextOf(run), ...(interruptedVms.length > 0 && { acceptUsedIds: true }) };
-  const previewed = await planRoll(stack, context, policyPacks);
+  const previewed = await planRoll(view, context, policyPacks);
   const found = await doing('Asking the machines', () => surveyBuild(stack, config, state, previewed));
   const first = decideContinuation(found);
   const isVipFree = found.machines.every(
@@ -66,9 +71,9 @@ async function planFirst(
   await requirePreflight(
     run,
     { ...withoutBegun(plan), command: 'up', isVipFree },
-    await readRolloutContext(stack, true),
+    await readRolloutContext(view, 'first build'),
   );
-  return { plan, changes: [], first };
+  return { plan, state, changes: [], first };
 }
 
 /** Workers with a new configuration that Kubernetes has never seen, so that nothing can be on their VMs. */

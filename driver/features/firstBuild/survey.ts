@@ -10,14 +10,7 @@ import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { plain } from '../../engine/state/deployment';
 import { vmAddress } from '../../engine/vms/doomed';
-import {
-  BOOTSTRAP_TYPE,
-  CONFIGURATION_TYPE,
-  readState,
-  RELEASE_TYPE,
-  type StackState,
-  VM_TYPE,
-} from '../../engine/state/state';
+import { BOOTSTRAP_TYPE, CONFIGURATION_TYPE, RELEASE_TYPE, type StackState, VM_TYPE } from '../../engine/state/state';
 import { recordedNodes } from '../../plan/renamedNodes';
 import type { RollPlan } from '../../plan/rollPlan';
 import type { BegunMachine, HalfBuilt } from './halfBuilt';
@@ -37,7 +30,7 @@ export async function surveyBuild(
     recorded === undefined ? 'none' : recorded === planCluster(config).first.address ? 'first' : 'other';
   const nodes = recordedNodes(state).flatMap((node) => (state.hasVm(node.name) ? asCreated(node, state) : []));
   if (nodes.length === 0) return { machines: [], bootstrap, isUsed: undefined };
-  const clients = await firstBuildClients(stack, config);
+  const clients = await firstBuildClients(stack, config, state);
   const otherwise = hasOtherCilium(stack, config, state) ? 'configure' : 'keep';
   const machines = await fewAtOnce(nodes, async (node): Promise<BegunMachine> => {
     const { name, metal, role, address } = node;
@@ -63,11 +56,15 @@ export async function surveyBuild(
 }
 
 /** Whether one of these control planes has the data of etcd, although the state has no bootstrap. */
-export async function hasUnrecordedEtcd(stack: Stack, config: StackConfig, names: string[]): Promise<boolean> {
-  const state = await readState(stack);
+export async function hasUnrecordedEtcd(
+  stack: Stack,
+  config: StackConfig,
+  state: StackState,
+  names: string[],
+): Promise<boolean> {
   const nodes = recordedNodes(state).filter(({ name }) => names.includes(name));
   if (state.isBootstrapped() || nodes.length === 0) return false;
-  const clients = await firstBuildClients(stack, config);
+  const clients = await firstBuildClients(stack, config, state);
   return (await fewAtOnce(nodes, (node) => etcdOn(asCreated(node, state), clients))).some(({ hasData }) => hasData);
 }
 

@@ -14,10 +14,9 @@ import { planCluster, replacementOrder, targetOf } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { connectCluster } from '../../engine/access/access';
 import type { Permissions } from '../../engine/pulumi/engine';
-import { readState } from '../../engine/state/state';
 import { preflightReport } from '../../plan/preflightReport';
 import { absenceOf } from '../../plan/preflightRequest';
-import { compareMachines, readRolloutContext } from '../../plan/rolloutContext';
+import { readRolloutContext } from '../../plan/rolloutContext';
 import { cleanUpAfterCrash } from '../../rollout/cluster/rolloutStatus';
 import { isActive, isOtherRunActive, leaseIn, refuseDrainedHost, tryReadLease } from '../../rollout/common/lease';
 import { stepOptions } from '../../rollout/node/procedureRun';
@@ -31,6 +30,7 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { permissionsUpTo } from '../../plan/permissions';
 import { proxmoxOf } from '../../engine/access/clients';
+import { StackView } from '../../engine/view';
 
 export interface HostPlan {
   /** The nodes whose VMs are on the host, in the order in which they leave. */
@@ -40,9 +40,10 @@ export interface HostPlan {
 
 /** Reads the cluster, and changes nothing. @throws CommandError for an unknown host. */
 export async function readHostPlan(stack: Stack, host: string): Promise<HostPlan> {
-  const config = await stackConfig(stack);
+  const view = new StackView(stack);
+  const config = await view.config();
   refuseUnknownHost(config, host);
-  const context = await compareMachines(stack, await readRolloutContext(stack), 'causes');
+  const context = await readRolloutContext(view, 'causes');
   const { snapshot, state } = context;
   if ('unbuilt' in snapshot) throw new Blocked(snapshot.unbuilt);
   const planned = planCluster(config).nodes.map(targetOf);
@@ -174,7 +175,7 @@ async function unitOf(
   unit: ShutdownUnit & { permissions: Permissions };
 }> {
   const { stack } = run;
-  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
+  const { config, state } = await new StackView(stack).configAndState();
   const planned = planCluster(config).nodes.map(targetOf);
   const inputsOf = async (name: string): Promise<StepInputs> => {
     const built = state.builtNodes().find((node) => node.name === name);

@@ -46,7 +46,7 @@ export async function wasInterrupted(stack: Stack): Promise<boolean> {
 
 /** @throws CommandError if the stack has pending changes, because a rotation would apply them, too. */
 export async function refusePendingChanges(stack: Stack, interrupted: boolean): Promise<void> {
-  const plan = await planRoll(stack);
+  const plan = await planRoll(new StackView(stack));
   const pending = notInPlace(plan);
   if (!interrupted) pending.push(...[...plan.prepare, ...plan.remaining].map(named));
   if (pending.length === 0) return;
@@ -74,7 +74,7 @@ export async function rotateClientCredentials(
   if (token) await setSecret(stack, TOKEN_KEY, token.to);
   try {
     // New credentials must only cause updates in place: nothing is created, replaced or deleted.
-    const more = notInPlace(await planRoll(stack));
+    const more = notInPlace(await planRoll(new StackView(stack)));
     if (more.length > 0) throw new Blocked(`The rotation would do more than replace credentials (${listed(more)}).`);
     await refuseLostConfiguration(stack);
   } catch (error) {

@@ -12,9 +12,7 @@ import type { NodeChange } from '@prox-ops/operations/preflight/request';
 import type { PreflightRule } from '@prox-ops/operations/preflight/rule';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import type { Stack } from '@pulumi/pulumi/automation';
-import type { StackConfig } from '../../../config/schema';
 import { connectKubernetes, proxmoxToken } from '../../engine/access/access';
-import { readState } from '../../engine/state/state';
 import { interruptedCreationFindings } from '../../engine/vms/interruptedCreations';
 import { vmContentFindings } from './vmContents';
 import { addressFindings, deletedVmFindings, templateDisks, uncheckedHosts, vmAccessFindings } from './vmNeeds';
@@ -42,12 +40,13 @@ import { updatedVmFindings } from './updatedVms';
 import { kubeSpanFindings } from './kubeSpan';
 import { proxmoxOf } from '../../engine/access/clients';
 import { newerReleaseFinding } from '../../engine/repairs/staleState';
+import type { StackView } from '../../engine/view';
 
 /* The rules of the preflight that send requests, or need the state. The others are in operations/src/preflight/rules/rules.ts. */
 
 interface DriverRule extends PreflightRule<(input: RuleInput) => Finding[] | Promise<Finding[]>> {
   /** These commands also ask it before their preview, when they know only the stack file and the state. */
-  beforePreview?: { commands: BuildCommand[]; find: (stack: Stack, config: StackConfig) => Promise<Finding[]> };
+  beforePreview?: { commands: BuildCommand[]; find: (view: StackView<Stack>) => Promise<Finding[]> };
   /** It finds what the deletion of a VM loses, so the planner asks it, too, before it chooses a new VM. */
   findsLosses?: true;
 }
@@ -93,7 +92,7 @@ export const RULES: DriverRule[] = [
     ],
     beforePreview: {
       commands: ['up', 'rebuild'],
-      find: async (stack, config) => failureFindings(stack, { config, state: await readState(stack) }),
+      find: async (view) => failureFindings(view.stack, await view.configAndState()),
     },
   },
   {
@@ -146,7 +145,7 @@ export const RULES: DriverRule[] = [
     find: ({ token, config }) => (token ? missingPrivileges(token, neededPrivileges(config)) : []),
     beforePreview: {
       commands: ['up'],
-      find: async (stack, config) => tokenFindings(await proxmoxToken(stack), config),
+      find: async (view) => tokenFindings(await proxmoxToken(view.stack), await view.config()),
     },
   },
   {

@@ -2,7 +2,6 @@ import { parseKustomizations } from '../../../config/values/kustomizations';
 import { awaitingAdoption, requestToAdopt } from '../../../config/migrations/adopted';
 import { connectKubernetes } from '../../engine/access/access';
 import { reconcile } from '../../engine/repairs/reconcile';
-import { readState } from '../../engine/state/state';
 import { remainingInRun, type RollPlan } from '../../plan/rollPlan';
 import type { PreflightReport } from '../../plan/preflightReport';
 import { kubernetesIn } from '../../plan/rolloutContext';
@@ -12,7 +11,7 @@ import { FluxSuspension } from '../cluster/fluxSuspension';
 import { updateDigest } from '../common/lastUpdate';
 import { leaseIn } from '../common/lease';
 import type { FullPlan } from '../../plan/readPlan';
-import { interruptedSettings, namesInProgress, revertInterrupted } from '../methods/nodesInProgress';
+import { interruptedSettings, revertInterrupted, readNamesInProgress } from '../methods/nodesInProgress';
 import { stopped, stoppedBy, type Result } from '../common/outcome';
 import { Continuation } from './continuation';
 import { forSameNodes, proxOps } from '@prox-ops/operations/runtime/findings/remedy';
@@ -92,7 +91,7 @@ export async function finishOnly(
 ): Promise<Next> {
   const lease = leaseIn(context);
   // An update may have run since the plan.
-  const inProgress = namesInProgress(lease, (await readState(options.stack)).halfReplacedNodes());
+  const inProgress = await readNamesInProgress(options.stack, lease);
   const planned = namesOf(plan.nodes);
   // A node that does not differ from the stack file is in no plan. Every run returns it to service, unless its host is drained.
   const onlyReturns = (name: string): boolean =>

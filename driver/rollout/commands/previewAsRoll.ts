@@ -5,10 +5,10 @@ import { heldNodes } from '../../../config/releases/held';
 import { preflightRequest } from '../../plan/preflightRequest';
 import { readPlan, type FullPlan } from '../../plan/readPlan';
 import { namesInProgress, stillRequested, unfinishedOfBatch } from '../methods/nodesInProgress';
-import { readState } from '../../engine/state/state';
 import { planRoll, type RollPlan } from '../../plan/rollPlan';
-import { compareMachines, readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
+import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
 import { leaseIn, tryReadLease } from '../common/lease';
+import type { StackView } from '../../engine/view';
 
 /** @param acceptUsedIds the run first removes the VMs whose creation was interrupted. */
 type Preview = (replace: string[], acceptUsedIds: boolean) => Promise<RollPlan>;
@@ -19,29 +19,29 @@ type Preview = (replace: string[], acceptUsedIds: boolean) => Promise<RollPlan>;
  * @returns also the nodes that get a new VM because of that run.
  */
 export async function previewAsRoll(
-  stack: Stack,
+  view: StackView<Stack>,
   replace: string[] = [],
   runId?: string,
-  preview: Preview = (forced, acceptUsedIds) => planRoll(stack, { acceptUsedIds }, [], forced),
+  preview: Preview = (forced, acceptUsedIds) => planRoll(view, { acceptUsedIds }, [], forced),
 ): Promise<{ previewed: RollPlan; cluster: RolloutContext; requested: string[] }> {
-  const early = wasInterrupted(stack).then((isSo) => (isSo ? undefined : preview(replace, false)));
-  const reading = readRolloutContext(stack).then((read) => compareMachines(stack, read));
+  const early = wasInterrupted(view).then((isSo) => (isSo ? undefined : preview(replace, false)));
+  const reading = readRolloutContext(view);
   await Promise.allSettled([early, reading]);
   const cluster = await reading.catch(async (error: unknown) => {
     // The error of a preview names a mistake in the stack file better.
     await early;
     throw error;
   });
-  const requested = stillRequested({ stack, runId }, cluster).filter((name) => !replace.includes(name));
+  const requested = stillRequested({ stack: view.stack, runId }, cluster).filter((name) => !replace.includes(name));
   const acceptUsedIds = cluster.interruptedVms.length > 0;
   const usable = requested.length === 0 && !acceptUsedIds ? await early : undefined;
   return { previewed: usable ?? (await preview([...replace, ...requested], acceptUsedIds)), cluster, requested };
 }
 
-async function wasInterrupted(stack: Stack): Promise<boolean> {
-  const state = await readState(stack);
+async function wasInterrupted(view: StackView<Stack>): Promise<boolean> {
+  const state = await view.state();
   if (state.halfReplacedNodes().length + state.pendingOperations().length > 0) return true;
-  return state.isBuilt() && ((await tryReadLease(stack))?.inProgress.length ?? 0) > 0;
+  return state.isBuilt() && ((await tryReadLease(view.stack))?.inProgress.length ?? 0) > 0;
 }
 
 /** What `roll` makes of that preview. `plan` and `check --roll` show the same. */

@@ -9,9 +9,10 @@ import { procedureRun, stepOptions } from '../node/procedureRun';
 import type { RunningNode } from '../node/runningNode';
 import type { NodeUpdateOptions } from '../common/update';
 import { absenceOf } from '../../plan/preflightRequest';
-import { compareMachines, readRolloutContext } from '../../plan/rolloutContext';
+import { readRolloutContext } from '../../plan/rolloutContext';
 import { permissionsUpTo } from '../../plan/permissions';
 import { runProposal } from './frame';
+import { StackView } from '../../engine/view';
 
 export interface RebootOptions {
   /** Default: rollout.rebootMode. */
@@ -30,7 +31,7 @@ export async function rebootNode(
   const { stack, signal } = run;
   const { name, role } = planned;
   const { talos } = inputs.release;
-  const context = await compareMachines(stack, await readRolloutContext(stack), 'causes');
+  const context = await readRolloutContext(new StackView(stack), 'causes');
   const change = absenceOf(inputs.node, 'reboot', talos);
   await requirePreflight(run, { command: 'reboot', nodes: [change], prepare: [] }, context);
   const proposal = {

@@ -1,3 +1,4 @@
+import type { Stack } from '@pulumi/pulumi/automation';
 import type { ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { hasPendingInstallation } from '@prox-ops/operations/methods/inPlace/bootEntry';
@@ -14,7 +15,7 @@ import { noDiskFor, noNewVm, ownImageOf } from '../../../config/nodes/images';
 import { planCluster } from '../../../config/plan';
 import { oppositeOf, type RunningRelease, slotOf, slotWith } from '../../../config/releases/slots';
 import type { StackConfig } from '../../../config/schema';
-import { readState, type StackState } from '../../engine/state/state';
+import type { StackState } from '../../engine/state/state';
 import { templatesOf, withPreview } from '../common/prepare';
 import { type WayBack, wayBackTo } from '../methods/previousSlot';
 import { wantedSchematics } from '../../engine/state/schematics';
@@ -26,7 +27,7 @@ import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { Blocked, ExitCode } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { absenceOf, type PreflightPlan } from '../../plan/preflightRequest';
-import { compareMachines, readRolloutContext } from '../../plan/rolloutContext';
+import { readRolloutContext } from '../../plan/rolloutContext';
 import { planPorts } from '../../plan/ports';
 import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { refuse, requirePreflight } from '../guards/blockers';
@@ -45,6 +46,7 @@ import { doubtText } from '../../engine/vms/interruptedCreations';
 import { askAboutNodes } from '../../plan/deletions';
 import { runProposal } from './frame';
 import { findingsOfPlan } from '../../plan/drift/inTheWay';
+import { StackView } from '../../engine/view';
 
 /** Gives a node the release that it ran before. Call `reconcile` first. @throws Blocked; then nothing was changed. */
 export async function rollBackOnRequest(
@@ -54,7 +56,8 @@ export async function rollBackOnRequest(
 ): Promise<ExitCode> {
   const options = { ...forRollback(run), programDigest: planPorts(run.stack).programDigest(run.stack) };
   const { stack } = options;
-  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
+  const view = new StackView(stack);
+  const { config, state } = await view.configAndState();
   const kept = config.nodes[name]?.release;
   // After a rollback that failed, the other slot is the one with the broken release.
   if (kept !== undefined && state.halfReplacedNodes().includes(name))
@@ -68,8 +71,8 @@ export async function rollBackOnRequest(
   if (typeof way === 'string') throw new Blocked(`${name} cannot be rolled back, because ${way}.`);
   const { talos: to, kubernetes } = release;
   const { slot } = way;
-  const plan = await planRoll(stack, way.run, options.policyPacks);
-  const { methodWith, from, replacement } = await methodFor(options, name, way, plan);
+  const plan = await planRoll(view, way.run, options.policyPacks);
+  const { methodWith, from, replacement } = await methodFor(options, view, name, way, plan);
   const needsTemplates = Boolean(replacement?.prepare.length);
   const replaces = replacement !== undefined;
   const obstacle = await noWayBack(stack, name, to, replaces ? 'roll back' : 'finish');
@@ -89,7 +92,7 @@ export async function rollBackOnRequest(
   const deletions = replaces ? await askAboutNodes(stack, state, [name], 'data') : [];
   const { node } = (await nodeInputs(stack, name)).inputs;
   const inPlaceChange = { ...absenceOf(node, 'upgrade', from), to, release };
-  await preflight(run, way, { nodes: [inPlaceChange], prepare: [], ...replacement, deletions });
+  await preflight(run, view, way, { nodes: [inPlaceChange], prepare: [], ...replacement, deletions });
   const question = `Roll ${name} back to ${target} ${replaces ? 'on a new VM' : 'in place'}, and keep it on that release?`;
   const proposal = {
     command: 'rollback',
@@ -112,10 +115,14 @@ export async function rollBackOnRequest(
 }
 
 /** Judges the cluster as it is, and the next VM as the stack file will have it. @throws Blocked. */
-async function preflight(run: NodeUpdateOptions, { config }: WayBack, plan: PreflightPlan): Promise<void> {
+async function preflight(
+  run: NodeUpdateOptions,
+  view: StackView<Stack>,
+  { config }: WayBack,
+  plan: PreflightPlan,
+): Promise<void> {
   const replaced = plan.nodes.filter(({ present }) => !present);
-  const read = await readRolloutContext(run.stack);
-  const context = await compareMachines(run.stack, read, replaced.length > 0 ? 'manual changes' : 'causes');
+  const context = await readRolloutContext(view, replaced.length > 0 ? 'manual changes' : 'causes');
   const manual = context.machines ? findingsOfPlan(config, context.machines, replaced, []) : [];
   const manualChanges = manual.filter(({ node }) => replaced.some(({ name }) => name === node));
   await requirePreflight(run, { ...plan, command: 'rollback', manualChanges }, { ...context, config });
@@ -152,6 +159,7 @@ interface ChosenMethod {
 
 async function methodFor(
   given: NodeUpdateOptions,
+  view: StackView<Stack>,
   name: string,
   way: WayBack,
   plan: RollPlan,
@@ -159,7 +167,7 @@ async function methodFor(
 ): Promise<ChosenMethod> {
   const { stack, policyPacks } = given;
   const { talos: to } = way.release;
-  const [config, state] = await Promise.all([stackConfig(stack), readState(stack)]);
+  const { config, state } = await view.configAndState();
   refuse((await readPlan(stack, plan, { config, state }, { nodes: [] })).refused ?? []);
   const node = plan.nodes.find((one) => one.name === name);
   if (node?.metal) return inPlace(stack, node, way);
@@ -169,7 +177,7 @@ async function methodFor(
     const [noDisk, needs] = [noDiskFor(way.config, name), needNewVm(node)];
     if (noDisk && needs.length > 0)
       throw new Blocked(`${noNewVm(name, noDisk)} Its rollback needs one: ${reasonsOf(needs)}.`);
-    const prefersOwnVm = needs.length === 0 && !node.kubernetes && (await isNewVmWorse(stack, back, way.config));
+    const prefersOwnVm = needs.length === 0 && !node.kubernetes && (await isNewVmWorse(view, back, way.config));
     // A machine that is down cannot install anything.
     if (noDisk || (prefersOwnVm && (await runningUnlessDown(stack, name)))) return inPlace(stack, node, way);
     const { prepare } = templatesOf(plan);
@@ -199,23 +207,19 @@ async function methodFor(
       `${name} cannot be rolled back by a replacement, because it has no VM. If it does not boot, choose the previous Talos in ` +
         `its boot menu, and run ${proxOps('abort')}`,
     );
-  return methodFor(given, name, way, await planRoll(stack, way.run, policyPacks, [name]), true);
+  return methodFor(given, view, name, way, await planRoll(view, way.run, policyPacks, [name]), true);
 }
 
 /** @param config as it will be after the rollback. */
-async function isNewVmWorse(
-  stack: NodeUpdateOptions['stack'],
-  back: PlannedNode,
-  config: StackConfig,
-): Promise<boolean> {
+async function isNewVmWorse(view: StackView<Stack>, back: PlannedNode, config: StackConfig): Promise<boolean> {
   if (drawbackOfNewVm(back) !== undefined) return true;
-  const context = await compareMachines(stack, await readRolloutContext(stack));
+  const context = await readRolloutContext(view);
   const planOf = (nodes: PlannedNode[]): PreflightPlan => ({
     command: 'rollback',
     prepare: [],
     nodes: nodes.map((node) => (node.wouldLose ? { ...node, action: 'upgrade' } : node)),
   });
-  const judged = await withAvoidableLosses(stack, [back], { ...context, config }, planOf);
+  const judged = await withAvoidableLosses(view.stack, [back], { ...context, config }, planOf);
   return judged.some(({ wouldLose }) => wouldLose !== undefined);
 }
 
@@ -256,7 +260,7 @@ async function inPlace(
   const planned = nodes.find((one) => one.name === name) ?? running.planned;
   const joined = running.joined ?? release;
   const ofFactory = isOwnInstaller(joined.schematic)
-    ? wantedSchematics(await readState(stack))[planned.variant]
+    ? wantedSchematics(running.state)[planned.variant]
     : joined.schematic;
   const schematic = planned.installer ?? ofFactory;
   if (schematic === undefined)

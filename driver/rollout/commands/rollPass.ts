@@ -1,10 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { InterruptedCreation } from '../../engine/vms/interruptedCreations';
 import { reconcile } from '../../engine/repairs/reconcile';
 import { refuseStaleState } from '../../engine/repairs/staleState';
-import { readState } from '../../engine/state/state';
 import { planRoll, type RollPlan } from '../../plan/rollPlan';
 import { planPorts } from '../../plan/ports';
 import { removedNodes } from '../../plan/renamedNodes';
@@ -21,6 +19,7 @@ import { contextOf, type RollOptions } from '../common/update';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { addOwnershipTags } from '../../engine/repairs/ownershipTags';
 import { previewAsRoll } from './previewAsRoll';
+import { StackView } from '../../engine/view';
 
 export interface Request extends RollOptions {
   /** The time limit counts from there, also if the run plans again. */
@@ -46,15 +45,16 @@ export interface Pass {
 /** Cleans up after a killed run, then reads the plan, the state and the cluster. */
 export async function readPass(options: Request): Promise<Pass> {
   const { stack, replace = [] } = options;
-  await refuseWrongNodes(stack, options);
+  const view = new StackView(stack);
+  await refuseWrongNodes(view, options);
   const interruptedVms = await reconcile({ ...options, keepInterruptedVms: true }).catch(async (error: unknown) => {
     if (error instanceof Blocked) await cleanUpAfterCrash(options, await stackConfig(stack));
     throw error;
   });
   if (interruptedVms.length === 0) {
-    await refuseStaleState(stack);
+    await refuseStaleState(view);
     const noteChange = (): void => options.log.noteChange();
-    await addOwnershipTags(stack, { report: options.log.reconciled, signal: options.signal, noteChange });
+    await addOwnershipTags(view, { report: options.log.reconciled, signal: options.signal, noteChange });
   }
   const digest = planPorts(stack).planDigest(stack);
   const run = { ...options, programDigest: planPorts(stack).programDigest(stack) };
@@ -64,10 +64,10 @@ export async function readPass(options: Request): Promise<Pass> {
     previewed,
     cluster: context,
     requested,
-  } = await previewAsRoll(stack, replace, options.runId, async (forced, acceptUsedIds) =>
+  } = await previewAsRoll(view, replace, options.runId, async (forced, acceptUsedIds) =>
     isKnown && isDeepStrictEqual(forced, known.replace ?? [])
       ? known.plan
-      : planRoll(stack, { ...contextOf(options), acceptUsedIds }, policyPacks, forced),
+      : planRoll(view, { ...contextOf(options), acceptUsedIds }, policyPacks, forced),
   );
   if (requested.length > 0) run.replace = [...replace, ...requested];
   const inProgress = namesInProgress(leaseIn(context), context.state.halfReplacedNodes());
@@ -76,14 +76,14 @@ export async function readPass(options: Request): Promise<Pass> {
 
 /** Without this check, a misspelt node name would end as "nothing to do". */
 export async function refuseWrongNodes(
-  stack: Stack,
+  view: StackView,
   { nodes = [], replace }: Pick<RollOptions, 'nodes' | 'replace'>,
 ): Promise<void> {
-  const config = await stackConfig(stack);
+  const config = await view.config();
   const known = planCluster(config).nodes.map((node) => node.name);
   const others = nodes.filter((name) => !known.includes(name));
   // The removal of a node is a change, too, and the stack file no longer has its name.
-  const removed = others.length > 0 && !replace ? removedNodes(config, await readState(stack)) : [];
+  const removed = others.length > 0 && !replace ? removedNodes(config, await view.state()) : [];
   const unknown = others.filter((name) => !removed.some((node) => node.name === name));
   if (unknown.length > 0)
     throw new CommandError(

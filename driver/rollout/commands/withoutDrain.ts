@@ -4,7 +4,7 @@ import { readMachineCondition } from '@prox-ops/operations/methods/settings/mach
 import { named } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { StackConfig } from '../../../config/schema';
-import { compareMachines, readRolloutContext } from '../../plan/rolloutContext';
+import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
 import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
 import { Blocked, CommandError, notConfirmed } from '../../run/exit';
 import { groupedBy } from '../../run/format';
@@ -28,6 +28,8 @@ import { confirmRun, type Confirmed } from './frame';
 import { changeInOrder } from './loop';
 import type { InterruptedCreation } from '../../engine/vms/interruptedCreations';
 import { finishLateJoins } from '../common/lateJoins';
+import { StackView } from '../../engine/view';
+import type { StackState } from '../../engine/state/state';
 
 // What `prox-ops up` does to running nodes before its update.
 
@@ -48,20 +50,20 @@ export async function planUp(
   options: NodeUpdateOptions,
   config: StackConfig,
   interruptedVms: InterruptedCreation[] = [],
-): Promise<{ plan: RollPlan; changes: PlannedNode[] }> {
+): Promise<{ plan: RollPlan; changes: PlannedNode[]; state: StackState }> {
   const { stack, policyPacks } = options;
   const context = { ...contextOf(options), ...(interruptedVms.length > 0 && { acceptUsedIds: true }) };
-  const preview = (): Promise<RollPlan> => planRoll(stack, context, policyPacks);
-  const readCluster = async (): ReturnType<typeof compareMachines> =>
-    compareMachines(stack, await readRolloutContext(stack));
-  const [previewed, cluster] = await Promise.all([preview(), readCluster()]);
+  const read = (): Promise<[RollPlan, RolloutContext]> => {
+    const view = new StackView(stack);
+    return Promise.all([planRoll(view, context, policyPacks), readRolloutContext(view)]);
+  };
+  const [previewed, cluster] = await read();
   const lease = leaseIn(cluster);
   const interrupted = interruptedSettings(options, lease);
   if (lease?.inProgress.some(({ node, undo }) => interrupted.includes(node) && undo?.drained))
     throw new Blocked(`The change of ${interrupted.join(', ')} was interrupted. Next: ${proxOps('roll')}`);
   if (interrupted.length > 0) await revertInterrupted(options, interrupted);
-  const [current, known] =
-    interrupted.length > 0 ? await Promise.all([preview(), readCluster()]) : [previewed, cluster];
+  const [current, known] = interrupted.length > 0 ? await read() : [previewed, cluster];
   const { state, machines } = known;
   const plan = await readPlan(stack, current, { config, state, machines }, { approveMajor: true });
   if (await finishLateJoins(options, state, plan.deletions ?? [])) return planUp(options, config, interruptedVms);
@@ -75,7 +77,7 @@ export async function planUp(
     known,
   );
   plan.differences = differences;
-  return { plan, changes: nodes.filter(({ action }) => action === 'apply') };
+  return { plan, state, changes: nodes.filter(({ action }) => action === 'apply') };
 }
 
 /** A node whose disk grows has a reboot in its plan, which `up` leaves to the user. */

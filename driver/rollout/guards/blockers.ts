@@ -11,6 +11,7 @@ import { Blocked } from '../../run/exit';
 import { preflightEvent } from '../../run/publishedFindings';
 import type { NodeUpdateOptions } from '../common/update';
 import { refusalText } from '../../show/findings';
+import type { StackView } from '../../engine/view';
 
 const PREFLIGHT = 'Running the preflight';
 
@@ -51,12 +52,11 @@ export async function requirePreflight(
 /** Asks the rules that need no plan. @throws Blocked with the blockers of the first one that has any. */
 export async function refuseBeforePreview(
   command: BuildCommand,
-  stack: NodeUpdateOptions['stack'],
-  config: StackConfig,
+  view: StackView<NodeUpdateOptions['stack']>,
 ): Promise<void> {
   for (const { beforePreview } of RULES) {
     if (!beforePreview?.commands.includes(command)) continue;
-    const findings = await beforePreview.find(stack, config);
+    const findings = await beforePreview.find(view);
     refuse(findings.filter(({ severity }) => severity === 'blocker'));
   }
 }

@@ -22,6 +22,7 @@ import { runningNode } from '../node/runningNode';
 import { type NodeUpdateOptions, withPermissions } from '../common/update';
 import { toRestore } from '../../plan/permissions';
 import { lacksVm, withoutSystemDisk } from '@prox-ops/operations/diagnosis/facts';
+import type { ReadableStack } from '../../engine/state/directRead';
 
 export { namesInProgress };
 
@@ -45,6 +46,11 @@ export async function abortRollout(options: NodeUpdateOptions, node?: string): P
   if (ending === 'unfinished') throw await unfinished(options, problems);
   const result: Result = { outcome: 'done', exitCode: ExitCode.ok, message: 'aborted' };
   await cleanUpAfterCrash(options, await stackConfig(stack), result);
+}
+
+/** What this lease has out of service, and what the state has half replaced now. */
+export async function readNamesInProgress(stack: ReadableStack, lease: RolloutLease | undefined): Promise<string[]> {
+  return namesInProgress(lease, (await readState(stack)).halfReplacedNodes());
 }
 
 /**

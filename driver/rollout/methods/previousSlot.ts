@@ -6,6 +6,7 @@ import type { StackConfig } from '../../../config/schema';
 import { planRoll } from '../../plan/rollPlan';
 import { prepareFor, templatesOf, withPreview } from '../common/prepare';
 import { type NodeUpdateOptions, contextOf } from '../common/update';
+import { StackView } from '../../engine/view';
 
 /** How the stack file gives a node the release that it ran before. */
 export interface WayBack extends SlotChoice {
@@ -33,6 +34,6 @@ export function wayBackTo(config: StackConfig, node: string, release: RunningRel
 
 /** Builds the templates of a slot that was just written. @throws CommandError. */
 export async function prepareSlot(options: NodeUpdateOptions): Promise<void> {
-  const plan = await planRoll(options.stack, contextOf(options));
+  const plan = await planRoll(new StackView(options.stack), contextOf(options));
   await prepareFor(withPreview(options, plan), templatesOf(plan), 'rollback');
 }

@@ -4,7 +4,7 @@ import { noAccess } from '../../../driver/plan/rules/token';
 import { SimulatedStack } from '../../simulation/engine/stack';
 import type { Event } from '../../simulation/faults';
 import { Process } from '../../simulation/process';
-import { product } from '../../simulation/product';
+import { product, viewOf } from '../../simulation/product';
 import { Scenario } from '../../simulation/scenario';
 import type { Run } from '../../simulation/site';
 import { certificateTrouble } from '@prox-ops/operations/clients/certificates';
@@ -35,7 +35,7 @@ describe('the lock of the state', () => {
     const site = await Scenario.start({ nodes: ['w1'] });
     site.backend.lock(new Process(site.world, 'desktop', 'up'), site.world.clock.now());
     const stack = new SimulatedStack(site, new Process(site.world, 'laptop', 'plan'), []).asStack();
-    const [lock] = (await site.world.clock.run(readRolloutContext(stack), 3_600_000)).locks;
+    const [lock] = (await site.world.clock.run(readRolloutContext(viewOf(stack)), 3_600_000)).locks;
     assert.deepEqual([lock?.severity, lock?.code], ['blocker', 'state-locked']);
   });
 });

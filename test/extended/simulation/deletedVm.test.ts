@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { ProxmoxHistory } from '../../simulation/histories/proxmoxHistory';
-import { product } from '../../simulation/product';
+import { product, viewOf } from '../../simulation/product';
 
 const { readPlan } = product('build/driver/plan/readPlan');
 const { planRoll } = product('build/driver/plan/rollPlan');
@@ -18,8 +18,8 @@ describe('a node whose run was killed at the deletion of its VM', () => {
     assert.equal(phases().at(-1), 'delete VM');
     const shown = async (): Promise<string> => {
       const plan = await history.read('plan', async ({ stack }) => {
-        const previewed = await planRoll(stack, undefined, undefined, ['w2']);
-        return planText(await readPlan(stack, previewed, await readRolloutContext(stack), {}));
+        const previewed = await planRoll(viewOf(stack), undefined, undefined, ['w2']);
+        return planText(await readPlan(stack, previewed, await readRolloutContext(viewOf(stack)), {}));
       });
       return `${(await history.readStatus()).printed}\n${plan}`;
     };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { SimulatedStack } from '../../simulation/engine/stack';
 import { edited } from '../../simulation/histories/edits';
 import { SimulatedHistory } from '../../simulation/histories/simulatedSite';
-import { product } from '../../simulation/product';
+import { product, viewOf } from '../../simulation/product';
 
 const { planRoll } = product('build/driver/plan/rollPlan');
 
@@ -53,7 +53,7 @@ describe('a change that only Talos makes', () => {
   async function directPreview({ site }: SimulatedHistory): Promise<{ replaced: string[]; isEmpty: boolean }> {
     let found = { replaced: ['no preview'], isEmpty: false };
     const { result } = site.run('desktop', 'plan', async ({ stack }) => {
-      const { nodes, remaining } = await planRoll(stack);
+      const { nodes, remaining } = await planRoll(viewOf(stack));
       found = { replaced: nodes.map(({ name }) => name), isEmpty: nodes.length + remaining.length === 0 };
       return 'suspended or not';
     });

@@ -1,4 +1,4 @@
-import { product } from '../product';
+import { product, viewOf } from '../product';
 import type { Options } from '../site';
 
 const { reconcile } = product('build/driver/engine/repairs/reconcile');
@@ -14,7 +14,7 @@ export async function firstUp(run: Options): Promise<void> {
   const { stack, log, signal } = run;
   const config = await stackConfig(stack);
   await reconcile(run);
-  await addOwnershipTags(stack, { report: log.reconciled, signal });
+  await addOwnershipTags(viewOf(stack), { report: log.reconciled, signal });
   const planned = await planBuild(run, config);
   const { confirmed, settings } = await confirmUp(run, config, planned, () => Promise.resolve(true));
   await applyWithoutDrain(confirmed, planned.plan, settings);

@@ -2,7 +2,7 @@ import { parseArgs } from 'node:util';
 import { parseDocument } from 'yaml';
 import { VM_TYPE } from '../engine/program';
 import { readVm } from '../engine/providers';
-import { product } from '../product';
+import { product, viewOf } from '../product';
 import type { RollRequest } from '../request';
 import { type Options, type Run, SimulatedSite } from '../site';
 import { HOST } from '../stackFile';
@@ -148,7 +148,7 @@ export class SimulatedHistory implements HistorySite {
 
   plan(): Promise<Plan | undefined> {
     const plan = this.read('plan', async ({ stack }) => {
-      const { previewed, cluster: context } = await previewAsRoll(stack);
+      const { previewed, cluster: context } = await previewAsRoll(viewOf(stack));
       const planned = await readPlan(stack, previewed, context, {});
       return {
         nodes: planned.nodes.map(({ name, action }) => ({ name, action })),

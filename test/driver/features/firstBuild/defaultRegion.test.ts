@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { withDefaultRegion } from '../../../../driver/features/firstBuild/defaultRegion';
 import { readStackFile } from '../../../../driver/stack/stackFile';
+import { StackView } from '../../../../driver/engine/view';
+import { outdatingReads } from '../../../../driver/engine/state/state';
 
 const host = (name: string): string =>
   `      - { name: ${name}, memory: 32768, cores: 8, bridges: [vmbr0], storages: [local, local-lvm] }\n`;
@@ -34,8 +36,8 @@ describe('the region of a stack file that has none', () => {
     writeFileSync(file, text);
     const exportStack = () => Promise.resolve({ version: 3, deployment: { resources: [...resources] } });
     const stack = { name: 't', workspace: { workDir, envVars: {} }, exportStack } as unknown as Stack;
-    return withDefaultRegion(stack, async () => {
-      build();
+    return withDefaultRegion(new StackView(stack), async () => {
+      await outdatingReads(stack, Promise.resolve().then(build));
       return (await readStackFile(file)).proxmox.region;
     });
   }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { BOOTSTRAP_TYPE, IDENTITY_TYPE } from '../../../../driver/engine/state/state';
+import { BOOTSTRAP_TYPE, IDENTITY_TYPE, readState } from '../../../../driver/engine/state/state';
 import { hasUnrecordedEtcd } from '../../../../driver/features/firstBuild/survey';
 import { production } from '../../../support/stack-files';
 
@@ -26,7 +26,8 @@ describe('a first build whose update has failed', () => {
       talos: () => ({ serviceState: (address: string) => Promise.resolve(address === 'c2' ? 'Running' : 'Starting') }),
       proxmox: () => ({}),
     };
-    return hasUnrecordedEtcd({ ports } as unknown as Stack, production(), kept);
+    const stack = { ports } as unknown as Stack;
+    return readState(stack).then((state) => hasUnrecordedEtcd(stack, production(), state, kept));
   }
 
   it('finds an etcd that has started since the plan', async () => {

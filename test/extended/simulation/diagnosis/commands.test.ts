@@ -4,7 +4,7 @@ import type { CauseKind } from '@prox-ops/operations/runtime/findings/causeKinds
 import { withCertificates } from '../../../simulation/credentials';
 import { edited } from '../../../simulation/histories/edits';
 import { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
-import { product } from '../../../simulation/product';
+import { product, viewOf } from '../../../simulation/product';
 import type { Options } from '../../../simulation/site';
 import { type Trouble, TROUBLES } from './troubles';
 
@@ -22,7 +22,7 @@ const { planUp } = product('build/driver/rollout/commands/withoutDrain');
 const { planRoll } = product('build/driver/plan/rollPlan');
 const { readPlan } = product('build/driver/plan/readPlan');
 const { preflightReport } = product('build/driver/plan/preflightReport');
-const { compareMachines, readRolloutContext } = product('build/driver/plan/rolloutContext');
+const { readRolloutContext } = product('build/driver/plan/rolloutContext');
 const { hostPlanText, readHostPlan } = product('build/driver/features/power/host');
 const { checksText } = product('build/driver/show/checks');
 const { planText } = product('build/driver/show/planView');
@@ -80,12 +80,12 @@ const COMMANDS: Record<string, Act> = {
   health: async ({ stack }) => [healthReportText(await readHealth(stack))],
   verify: async ({ stack }) => [checksText(await verificationOf(withCertificates(stack), undefined))],
   plan: async ({ stack }) => {
-    const context = await compareMachines(stack, await readRolloutContext(stack));
-    const plan = await readPlan(stack, await planRoll(stack), context, {});
+    const context = await readRolloutContext(viewOf(stack));
+    const plan = await readPlan(stack, await planRoll(viewOf(stack)), context, {});
     return [planText(plan, await preflightReport(stack, plan, context))];
   },
   up: async (run, { site }) => {
-    await refuseStaleState(run.stack);
+    await refuseStaleState(viewOf(run.stack));
     await planUp(run, site.file.read().config);
   },
   roll: async (run) => {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { BadDay } from '../../../simulation/histories/badDays/badDay';
 import { PastingOwner } from './pastingOwner';
-import { product } from '../../../simulation/product';
+import { product, viewOf } from '../../../simulation/product';
 
 const { planRoll } = product('build/driver/plan/rollPlan');
 const { readPlan } = product('build/driver/plan/readPlan');
 const { preflightReport } = product('build/driver/plan/preflightReport');
-const { compareMachines, readRolloutContext } = product('build/driver/plan/rolloutContext');
+const { readRolloutContext } = product('build/driver/plan/rolloutContext');
 const { planText } = product('build/driver/show/planView');
 
 const causesOf = async ({ site }: BadDay): Promise<string[]> => {
@@ -125,8 +125,8 @@ describe('a VM without its system disk', function () {
 
 function planOf({ site }: BadDay, node: string): Promise<string> {
   return site.read('plan', async ({ stack }) => {
-    const context = await compareMachines(stack, await readRolloutContext(stack));
-    const plan = await readPlan(stack, await planRoll(stack, {}, [], [node]), context, {});
+    const context = await readRolloutContext(viewOf(stack));
+    const plan = await readPlan(stack, await planRoll(viewOf(stack), {}, [], [node]), context, {});
     return planText(plan, await preflightReport(stack, plan, context));
   });
 }

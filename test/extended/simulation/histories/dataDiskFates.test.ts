@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { plannedFate } from '@prox-ops/operations/preflight/rules/storage/plannedFate';
 import type { DiskFate } from '@prox-ops/operations/runtime/contract/diskTerms';
 import { NO_TROUBLE } from '../../../simulation/process';
-import { product } from '../../../simulation/product';
+import { product, viewOf } from '../../../simulation/product';
 import { dataOn } from '../../../simulation/proxmox/guests';
 import { edited } from '../../../simulation/histories/edits';
 import { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
@@ -39,7 +39,7 @@ function cutOffProxmox({ site: { world } }: ProxmoxHistory, fromPhase = ''): voi
 /** `refused` if the plan has a blocker. */
 function fateInPlan(history: ProxmoxHistory, replace: string[] = []): Promise<DiskFate> {
   return history.read('plan', async ({ stack }) => {
-    const { previewed, cluster } = await previewAsRoll(stack, replace);
+    const { previewed, cluster } = await previewAsRoll(viewOf(stack), replace);
     const plan = await readPlan(stack, previewed, cluster, { strategy: 'auto' });
     const { blockers } = await preflightReport(stack, plan, cluster);
     const change = plan.nodes.find(({ name }) => name === NODE) ?? assert.fail('the plan does not change the node');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { edited } from '../../../simulation/histories/edits';
 import { BadDay } from '../../../simulation/histories/badDays/badDay';
 import { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
-import { product } from '../../../simulation/product';
+import { product, viewOf } from '../../../simulation/product';
 
 const { previewAsRoll } = product('build/driver/rollout/commands/previewAsRoll');
 const { readPlan } = product('build/driver/plan/readPlan');
@@ -70,7 +70,7 @@ describe('what would be lost with a VM', () => {
 
   const reasonOf = (node: string) =>
     day.site.read('plan', async ({ stack }) => {
-      const { previewed, cluster } = await previewAsRoll(stack);
+      const { previewed, cluster } = await previewAsRoll(viewOf(stack));
       const { nodes } = await readPlan(stack, previewed, cluster, {});
       return nodes.find(({ name }) => name === node)?.choice ?? '';
     });

@@ -1,7 +1,6 @@
 import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { changesSettings, isDrained } from '../../../config/planner/change';
-import { readState } from '../../engine/state/state';
 import { planNextBatch } from '../../plan/batches';
 import { causesOfUpgrade } from '../../plan/drift/compareNow';
 import type { FullPlan } from '../../plan/readPlan';
@@ -15,7 +14,7 @@ import { tryReadLease } from '../common/lease';
 import { afterSettings, outOfTime, stopped, type Result } from '../common/outcome';
 import type { RollOptions } from '../common/update';
 import { changeBatch } from '../methods/changeBatch';
-import { namesInProgress } from '../methods/nodesInProgress';
+import { readNamesInProgress } from '../methods/nodesInProgress';
 import { afterRollback } from '../methods/rollback';
 import type { Continuation } from './continuation';
 import { changeInOrder, toContinue } from './loop';
@@ -108,7 +107,7 @@ async function isOutOfService(options: RollOptions, batch: PlannedNode[]): Promi
 }
 
 async function unfinishedIn({ stack }: RollOptions, batch: PlannedNode[]): Promise<PlannedNode[]> {
-  const inProgress = namesInProgress(await tryReadLease(stack), (await readState(stack)).halfReplacedNodes());
+  const inProgress = await readNamesInProgress(stack, await tryReadLease(stack));
   return batch.filter(({ name }) => inProgress.includes(name));
 }
 

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { destroy, waitForStackLock } from '../../../driver/engine/pulumi/engine';
 import { changeEntries } from '../../../driver/engine/repairs/repairs';
@@ -52,5 +54,13 @@ describe('a view of a stack', () => {
     };
     await assert.rejects(destroy(stack, {}, report));
     assert.equal(await seen(), 0);
+  });
+});
+
+describe('the readers of the state', () => {
+  it('are at most 15 files: the others get a view, or the state itself', () => {
+    const cwd = join(__dirname, '../../..');
+    const files = execFileSync('grep', ['-rl', 'readState(', 'driver'], { cwd, encoding: 'utf8' }).trim().split('\n');
+    assert.ok(files.length <= 15, files.join('\n'));
   });
 });

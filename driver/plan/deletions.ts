@@ -110,6 +110,16 @@ export function withoutLeftovers(remaining: RollPlan['remaining'], deletions: De
   return remaining.filter((change) => !isOnlyDeleted(change) || change.node !== undefined || isUsersChange(change));
 }
 
+/**
+ * Whether an update of the whole stack has left only those. The engine deletes last, so all its other changes have succeeded.
+ * @param failure the message of its error.
+ */
+export function hasLeftOnlyLeftovers({ remaining, deletions = [] }: RollPlan, failure: string): boolean {
+  const isRefused = (one: Deletion): boolean =>
+    isUnreachableTemplate(one) && failure.includes(`${vmText(one.vm)} is not deleted`);
+  return deletions.some(isRefused) && !remaining.some(isOnlyDeleted);
+}
+
 /** The nodes that have joined a cluster although the state does not know it. */
 export function lateNodes(deletions: Deletion[]): NonNullable<DoomedVm['node']>[] {
   return deletions.flatMap((one) => (isLate(one) ? (one.vm.node ?? []) : []));

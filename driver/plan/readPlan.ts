@@ -30,7 +30,7 @@ import { withDrawbacks } from './successors';
 import { gainsDisk, systemDiskGrowth } from './vmChange';
 import { valueAt } from '../../config/reading/values';
 import { askedMachine, blockIfUnreachable } from './askedMachine';
-import { readDeletions } from './deletions';
+import { readDeletions, withoutLeftovers } from './deletions';
 import { talosIn } from '../engine/access/clients';
 import { withKindOfMove } from './movedNodes';
 
@@ -81,7 +81,7 @@ export async function readPlan(
   const deletions = await readDeletions(stack, known.state, { ...previewed, nodes });
   return {
     ...previewed,
-    remaining,
+    remaining: withoutLeftovers(remaining, deletions),
     nodes: withDeletedVms(nodes, deletions, known.state),
     refused,
     pending,

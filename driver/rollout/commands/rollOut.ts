@@ -7,6 +7,7 @@ import type { StackConfig } from '../../../config/schema';
 import { connectKubernetes } from '../../engine/access/access';
 import { isUsersChange } from '../../engine/pulumi/changes';
 import { UpdateError } from '../../engine/pulumi/engine';
+import { hasLeftOnlyLeftovers } from '../../plan/deletions';
 import { nodesLeftOut } from '../../plan/rollPlan';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { whyNotDone } from '../guards/inEffect';
@@ -133,7 +134,11 @@ async function applyRemainingChanges(rollout: Rollout): Promise<Result | undefin
   const message = 'prox-ops roll: apply remaining changes';
   if (needsWholeUpdate(rollout)) {
     refuseOtherProgram(options, 'its last changes', 'roll');
-    await applyUpdate(options, { message, signal, deletes: plan.remaining.flatMap(({ node }) => node ?? []) });
+    const deletes = plan.remaining.flatMap(({ node }) => node ?? []);
+    await applyUpdate(options, { message, signal, deletes }).catch((error: unknown) => {
+      // The plan has warned of that template.
+      if (!(error instanceof UpdateError && hasLeftOnlyLeftovers(plan, error.message))) throw error;
+    });
   }
   await options.afterLastUpdate?.(options);
   const failure = await updateComponents(options);

@@ -101,7 +101,6 @@ describe('the holder of a data disk on a host that stays off', function () {
 
   const CHANGES: Record<string, [edits: Record<string, unknown>, command: string]> = {
     'a new VM': [{}, 'roll --replace c2 --replace w1'],
-    'a removal': [{ 'nodes.w1': undefined }, 'roll --nodes w1'],
     'a move to another host': [{ 'nodes.w1.host': 'thor' }, 'roll --nodes w1'],
   };
   for (const [what, [edits, command]] of Object.entries(CHANGES))

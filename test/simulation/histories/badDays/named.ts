@@ -58,6 +58,34 @@ export const NAMED_BAD_DAYS: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'local-lvm', adopted: 'ISO' },
   ],
+  'a power cut that outlasts the time server': [
+    [
+      { does: 'outage', what: 'lost outside service', seed: 1878570075 },
+      { does: 'settle', seed: 1059232764 },
+    ],
+    { system: 'ceph', data: 'local-lvm', adopted: 'Terraform' },
+  ],
+  'a power cut that damages two copies of etcd': [
+    [
+      { does: 'outage', what: 'corrupt etcd', seed: 2144859672 },
+      { does: 'settle', seed: 1205604909 },
+    ],
+    { system: 'local-lvm', data: 'local-lvm', adopted: 'ISO' },
+  ],
+  'the death of the NAS that has an ISO': [
+    [
+      { does: 'outage', what: 'missing medium', seed: 503242122 },
+      { does: 'settle', seed: 2059096401 },
+    ],
+    { system: 'local-lvm', data: 'local-lvm', adopted: 'ISO' },
+  ],
+  'a failover from a host that stays off': [
+    [
+      { does: 'outage', what: 'host that stays off', seed: 862120511 },
+      { does: 'settle', seed: 1422543814 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
   'a bridge without its uplink': [
     [
       { does: 'outage', what: 'lost uplink', seed: 2091331386 },

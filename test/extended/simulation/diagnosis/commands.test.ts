@@ -52,7 +52,8 @@ const reboot =
   };
 
 const DRAINING = ['roll', 'reboot', 'rollback', 'host drain'];
-const WITHOUT_PROXMOX = ['roll', 'rollback', 'host drain'];
+/** Nothing shows then that a new VM would lose nothing, so a rollback is made in place. That needs no Proxmox. */
+const WITHOUT_PROXMOX = ['roll', 'host drain'];
 
 /** The commands that refuse to change the node OTHER while the Kubernetes API is up. Default: those that drain it. */
 const REFUSING: Partial<Record<CauseKind, string[]>> = {

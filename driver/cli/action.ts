@@ -73,7 +73,7 @@ export async function reportFailure(error: unknown): Promise<void> {
   const { secrets } = await import('../run/secretFilter.js');
   const [message, script] = [secrets.clean(shownText(error)), callingScript()];
   if (script) {
-    const { published } = await import('@prox-ops/operations/runtime/findings/finding');
+    const { published } = await import('@prox-ops/operations/runtime/findings/published');
     const findings = error instanceof Blocked ? secrets.clean(error.findings.map(published)) : [];
     script.send({ type: 'error', message, findings });
   } else warn(`prox-ops: ${message}`);

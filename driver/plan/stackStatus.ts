@@ -1,4 +1,4 @@
-import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
+import { differenceText, type NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import { type ClusterState, nodeState } from '@prox-ops/operations/node/status';
 import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
 import { valueOf } from '@prox-ops/operations/runtime/read';
@@ -11,7 +11,6 @@ import { groupedBy } from '../run/format';
 import { clusterPorts } from '../engine/access/ports';
 import { type Comparison, differencesIn, type WithValues } from './drift/compare';
 import { compareNow } from './drift/compareNow';
-import { differenceText } from './drift/differenceText';
 import { planPorts } from './ports';
 import { failedReleaseFindings } from './rules/failedReleases';
 import type { StackView } from '../engine/view';

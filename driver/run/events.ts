@@ -1,10 +1,5 @@
-import {
-  EFFECTS,
-  type PublishedFinding,
-  TOPICS,
-  type WayOut,
-  type Ways,
-} from '@prox-ops/operations/runtime/findings/finding';
+import { EFFECTS, TOPICS, type WayOut, type Ways } from '@prox-ops/operations/runtime/findings/finding';
+import type { PublishedFinding } from '@prox-ops/operations/runtime/findings/published';
 import { DETAILS } from '@prox-ops/operations/runtime/contract/progress';
 import { z } from 'zod';
 import { OUTCOMES } from './outcomes';

@@ -1,4 +1,5 @@
-import { type Finding, published, type PublishedFinding } from '@prox-ops/operations/runtime/findings/finding';
+import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
+import { published, type PublishedFinding } from '@prox-ops/operations/runtime/findings/published';
 import type { RunEvent } from './events';
 
 export type PreflightEvent = Extract<RunEvent, { type: 'preflight' }>;

@@ -1,4 +1,4 @@
-import type { PublishedFinding } from '@prox-ops/operations/runtime/findings/finding';
+import type { PublishedFinding } from '@prox-ops/operations/runtime/findings/published';
 import type { LoggedEvent } from './events';
 
 /* What passes between a script (driver/api) and the command that it has started. Both are of the same release. */

@@ -1,4 +1,4 @@
-import { published } from '@prox-ops/operations/runtime/findings/finding';
+import { published } from '@prox-ops/operations/runtime/findings/published';
 import type { RollPlan } from '../plan/rollPlan';
 import type { PreflightReport } from '../plan/preflightReport';
 import { vmEffects } from '../plan/vmEffects';

@@ -3,6 +3,7 @@ import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import { stopsRollouts } from '@prox-ops/operations/diagnosis/gates';
 import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import type { ClusterState } from '@prox-ops/operations/node/status';
+import { publishedCause, publishedDifferences } from '@prox-ops/operations/runtime/findings/published';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { ended, named } from '@prox-ops/operations/runtime/words';
 import { type NodePlan, planCluster } from '../../../config/plan';
@@ -23,7 +24,7 @@ import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
 import { editLines, rollLine, unreadText } from '../../plan/drift/differenceText';
 import { causeLines, warningLines } from '../../show/findings';
-import { causeJson, differencesJson, leaseJson } from '../../show/json';
+import { leaseJson } from '../../show/json';
 import { StackView } from '../../engine/view';
 
 /** The fields of the JSON that do not come from the comparison. */
@@ -46,7 +47,7 @@ export async function statusCommand(options: CommonOptions & ExitCodeFlag): Prom
       backup,
       pause,
       situation: shown,
-      causes: causes.map(causeJson),
+      causes: causes.map(publishedCause),
       waiting,
     } satisfies Pick<Status, OfCommand>;
     process.stdout.write(`${JSON.stringify(json, null, 2)}\n`);
@@ -85,7 +86,7 @@ function statusJson({
   linstorTrouble,
   held = [],
 }: StackStatus): object {
-  const differences = differencesJson({ edits, manualChanges });
+  const differences = publishedDifferences(edits, manualChanges);
   const nodes = planned.map((node) => {
     const schematic = installed[node.name];
     const differs = differences.filter((one) => one.node === node.name).map(({ text }) => text);

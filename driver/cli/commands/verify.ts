@@ -1,5 +1,5 @@
 import { takeClusterSnapshot } from '@prox-ops/operations/preflight/snapshot';
-import { published } from '@prox-ops/operations/runtime/findings/finding';
+import { published } from '@prox-ops/operations/runtime/findings/published';
 import { stepSettings } from '@prox-ops/operations/runtime/contract/settings';
 import { clusterChecks, runVerification } from '@prox-ops/operations/verify/verify';
 import { snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';

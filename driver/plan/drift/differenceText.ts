@@ -1,19 +1,7 @@
-import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
+import { differenceText, type NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { groupedBy } from '../../run/format';
-
-const LABELS: Record<string, string> = { talos: 'Talos', kubernetes: 'Kubernetes' };
-
-/** Short, and without the node: `Talos v1.13.8, wanted v1.13.9`. */
-export function differenceText({ of, setting, found, wanted, hidesValues, awaits }: NodeDifference): string {
-  if (setting === 'node') return wanted === undefined ? 'no longer in the stack file' : 'not built yet';
-  if (of === 'vm' || of === 'disk' || of === 'site') return `${setting} changed in Proxmox`;
-  if (hidesValues) return awaits === 'record' ? `${setting} is not recorded yet` : `other ${setting}`;
-  const has = `${LABELS[setting] ?? setting} ${found ?? 'none'}`;
-  const text = found === wanted ? `${has} is not recorded yet` : `${has}, wanted ${wanted ?? 'none'}`;
-  return awaits === 'restart' ? `${text}, which waits for a restart` : text;
-}
 
 /** The edits that wait for a rollout. Nodes with the same ones share a line. */
 export function editLines(edits: readonly NodeDifference[]): string[] {

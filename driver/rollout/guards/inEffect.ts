@@ -1,10 +1,10 @@
-import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
+import { differenceText, type NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { aboutSetting, concerns } from '@prox-ops/operations/runtime/findings/subject';
 import { type Difference, differencesOfKind } from '../../../config/planner/differences';
 import { differencesIn } from '../../plan/drift/compare';
 import { compareNow } from '../../plan/drift/compareNow';
-import { differenceText, unreadText } from '../../plan/drift/differenceText';
+import { unreadText } from '../../plan/drift/differenceText';
 import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
 import { waitingFor } from '../../run/activity';
 import { messageOf } from '../../run/exit';

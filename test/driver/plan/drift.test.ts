@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
+import { differenceText } from '@prox-ops/operations/runtime/findings/difference';
 import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { schematicText } from '../../../config/nodes/variants';
 import { planCluster, targetOf } from '../../../config/plan';
 import { SCHEMATIC_TYPE } from '../../../driver/engine/state/state';
 import { findManualChanges } from '../../../driver/plan/drift/manualChanges';
 import { editsOf } from '../../../driver/plan/drift/edits';
-import { differenceText } from '../../../driver/plan/drift/differenceText';
 import { readLive } from '../../../driver/plan/drift/readLive';
 import type { ObservedNode, Readers, Sides } from '../../../driver/plan/drift/sides';
 import { nextVm, vmHardware } from '../../../config/machines/vmHardware';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
-import type { PublishedFinding as Finding } from '@prox-ops/operations/runtime/findings/finding';
+import type { PublishedFinding as Finding } from '@prox-ops/operations/runtime/findings/published';
 import { RunLog } from '../../../driver/run/runLog';
 import { liveView } from '../../../driver/show/live';
 import { nodesOf, OPENED, started } from '../../support/events';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { CoreV1Api, KubeConfig } from '@kubernetes/client-node';
-import type { PublishedFinding as Finding } from '../../../operations/src/runtime/findings/finding';
+import type { PublishedFinding as Finding } from '../../../operations/src/runtime/findings/published';
 import { generations, release, withEdits } from '../../support/engine-cluster';
 import type { EngineLab } from '../../support/engine-lab';
 import { assertInvariants } from '../../support/invariants';

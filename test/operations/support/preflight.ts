@@ -5,7 +5,8 @@ import { DEFAULT_SETTINGS } from '../../../operations/src/runtime/contract/setti
 import { nodesOfHost } from '../../../operations/src/preflight/rules/cluster/host';
 import type { NodeTarget } from '../../../operations/src/runtime/contract/contract';
 import { takeClusterSnapshot, type ClusterSnapshot } from '../../../operations/src/preflight/snapshot';
-import { published, type Finding, type PublishedFinding } from '../../../operations/src/runtime/findings/finding';
+import type { Finding } from '../../../operations/src/runtime/findings/finding';
+import { published, type PublishedFinding } from '../../../operations/src/runtime/findings/published';
 import type { BlockerCode } from '../../../operations/src/runtime/findings/findingCodes';
 import { addressOf, World } from './world';
 import { ClusterView } from '../../../operations/src/cluster/view';

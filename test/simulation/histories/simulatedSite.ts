@@ -1,5 +1,6 @@
 import { parseArgs } from 'node:util';
 import { parseDocument } from 'yaml';
+import { publishedCause, publishedDifferences } from '@prox-ops/operations/runtime/findings/published';
 import { VM_TYPE } from '../engine/program';
 import { readVm } from '../engine/providers';
 import { product, viewOf } from '../product';
@@ -130,9 +131,9 @@ export class SimulatedHistory implements HistorySite {
     const { unread, causes = [], state } = status;
     const isUnfinished = (state.lease?.inProgress.length ?? 0) > 0 || situation?.kind === 'half rolled';
     return {
-      differences: product('build/driver/show/json').differencesJson(status),
+      differences: publishedDifferences(status.edits, status.manualChanges),
       unread,
-      causes: causes.map(product('build/driver/show/json').causeJson),
+      causes: causes.map(publishedCause),
       isUnfinished,
       printed,
     };

@@ -1,7 +1,7 @@
 import { z } from 'zod';
+import { differenceText } from '@prox-ops/operations/runtime/findings/difference';
 import { readableStack, type Project } from '../../../engine/project/project';
 import { StackNote } from '../../../engine/state/stackNote';
-import { differenceText } from '../../../plan/drift/differenceText';
 import { stackStatus, type StackStatus } from '../../../plan/stackStatus';
 import { namesInProgress } from '../../../rollout/methods/nodesInProgress';
 import { runEvents, runIds } from '../../../run/eventLog';

@@ -1,4 +1,3 @@
-import { pick } from 'es-toolkit/object/pick';
 import { uniqBy } from 'es-toolkit/array/uniqBy';
 import { listed, PreconditionFailed } from '../errors.js';
 import type { CauseKind, SystemLayer } from './causeKinds.js';
@@ -148,37 +147,6 @@ export function findingsAbout(topic: Topic): Makers {
   return { blocker: make('blocker'), warning: make('warning') };
 }
 
-/** A finding in JSON, in the event log and for programs of users. */
-export interface PublishedFinding extends Pick<
-  Finding,
-  'severity' | 'topic' | 'node' | 'object' | 'effect' | 'lost' | 'workload' | 'brokenNode' | 'ways' | 'next'
-> {
-  message?: string;
-  expected: string;
-  found: string;
-  cause?: { kind: string; node?: string };
-  /** The kind of problem, in kebab-case. It never changes, but a later release adds codes. Only findings of earlier releases have none. */
-  code?: string;
-  /** The text of `next`. It is never empty. */
-  remedy: string;
-  /** The text of `next`. Empty: `message` says everything. */
-  advice?: string;
-}
-
-/** Names each field, so that a new field of `Finding` does not become public automatically. */
-export function published(finding: Finding): PublishedFinding {
-  const { code, severity, topic, node, object, expected = `no ${severity}`, found, message } = finding;
-  const { effect, lost, workload, brokenNode, ways, next } = finding;
-  const cause = finding.cause && pick(finding.cause, ['kind', 'node']);
-  const optional = Object.entries({ code, node, message, effect, lost, workload, brokenNode, ways, next, cause });
-  return {
-    ...Object.fromEntries(optional.filter(([, value]) => value !== undefined)),
-    ...{ severity, topic, object, expected, found: found || message },
-    remedy: next?.text ?? 'nothing to do',
-    advice: next?.text ?? '',
-  };
-}
-
 /** Each message once. Long lists are cut. */
 export function firstMessages(messages: readonly string[], most = 5): string[] {
   const all = [...new Set(messages)];
@@ -199,10 +167,10 @@ export function distinctFindings(findings: readonly Finding[]): Finding[] {
 export function refuseBlockers(findings: readonly Finding[], then?: NextAction): void {
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
   if (blockers.length === 0) return;
-  const all = (text: (finding: PublishedFinding) => string): string =>
-    listed([...new Set(blockers.map(published).map(text))], 8);
+  const all = (text: (finding: Finding) => string): string => listed([...new Set(blockers.map(text))], 8);
   const fix = [...new Set(blockers.flatMap(({ next }) => next?.text ?? []))].slice(0, 8).join('\n');
-  const [expected, found] = [all((one) => one.expected), all((one) => `${one.object}: ${one.found}`)];
+  const expected = all((one) => one.expected ?? 'no blocker');
+  const found = all((one) => `${one.object}: ${one.found || one.message}`);
   const message = firstMessages(
     blockers.map((one) => one.message),
     8,

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
 import { KubernetesError } from '@prox-ops/operations/clients/kubernetes';
 import { realClock } from '@prox-ops/operations/runtime/time/clock';
-import { published } from '@prox-ops/operations/runtime/findings/finding';
+import { published } from '@prox-ops/operations/runtime/findings/published';
 import { inspectCluster, type Inspection, type TargetReleases } from '../../../../driver/features/inspect/inspect';
 import { readOnly } from '../../../../driver/features/inspect/readOnly';
 import { inspectionText } from '../../../../driver/features/inspect/view';

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { findingsAbout, published } from '../../../../operations/src/runtime/findings/finding';
+import { findingsAbout } from '../../../../operations/src/runtime/findings/finding';
+import { published } from '../../../../operations/src/runtime/findings/published';
 import { decideLosses, refuseLosses } from '../../../../operations/src/runtime/findings/loss';
 
 const { warning } = findingsAbout('storage');

@@ -1,6 +1,6 @@
 import type { OutageCause } from '../../../../driver/run/results';
 import type { WayOut } from '@prox-ops/operations/runtime/findings/finding';
-import { product } from '../../product';
+import { publishedCause } from '@prox-ops/operations/runtime/findings/published';
 import type { Random } from '../../random';
 import type { Step } from '../draw';
 import { Broken } from '../owner';
@@ -9,8 +9,6 @@ import { TrappedOwner } from '../traps/trappedOwner';
 import { cutRun } from './cuts';
 import { EVENTS, type Lasting, type Setting } from './events';
 import { Outages } from './outages';
-
-const { causeJson } = product('build/driver/show/json');
 
 /** An outage, and a cluster that is off, may each need a few. */
 const ROUNDS = 6;
@@ -76,7 +74,9 @@ export class BadDayOwner extends TrappedOwner {
   /** The cause with this advice, if that is a data disk which its VM owned. */
   private async lostDisk(way: WayOut): Promise<OutageCause | undefined> {
     const { status } = this.hadOutage && !way.command ? await this.site.readStatus() : {};
-    return status?.causes?.map(causeJson).find((cause) => cause.kind === 'disk lost' && cause.way.text === way.text);
+    return status?.causes
+      ?.map(publishedCause)
+      .find((cause) => cause.kind === 'disk lost' && cause.way.text === way.text);
   }
 
   /** For an outage that lasts, and for a cluster that cannot be rolled yet. @returns whether the owner did something. */
@@ -84,7 +84,7 @@ export class BadDayOwner extends TrappedOwner {
     if (this.lasting?.isOver?.()) this.lasting = undefined;
     const { lasting } = this;
     const { status, situation, printed } = await this.site.readStatus();
-    const [first] = (status?.causes ?? situation?.causes ?? []).map(causeJson);
+    const [first] = (status?.causes ?? situation?.causes ?? []).map(publishedCause);
     if (!lasting && first?.kind === 'disk lost') return this.restoreVm(first).then(() => true);
     if (!lasting && situation?.kind === 'off') return this.start(printed).then(() => true);
     if (!lasting) {

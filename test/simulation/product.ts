@@ -12,6 +12,9 @@ interface Product {
   'build/config/nodes/bootConfiguration': typeof import('../../config/nodes/bootConfiguration');
   'build/config/nodes/placement': typeof import('../../config/nodes/placement');
   'build/config/nodes/variants': typeof import('../../config/nodes/variants');
+  'build/driver/cli/commands/plan': typeof import('../../driver/cli/commands/plan');
+  'build/driver/cli/commands/abort': typeof import('../../driver/cli/commands/abort');
+  'build/driver/cli/commands/reboot': typeof import('../../driver/cli/commands/reboot');
   'build/driver/cli/commands/planOptions': typeof import('../../driver/cli/commands/planOptions');
   'build/driver/cli/commands/restoreDisk': typeof import('../../driver/cli/commands/restoreDisk');
   'build/driver/plan/drift/actions': typeof import('../../driver/plan/drift/actions');
@@ -27,7 +30,6 @@ interface Product {
   'build/config/machines/vmHardware': typeof import('../../config/machines/vmHardware');
   'build/driver/plan/rollPlan': typeof import('../../driver/plan/rollPlan');
   'build/driver/plan/readPlan': typeof import('../../driver/plan/readPlan');
-  'build/driver/rollout/commands/previewAsRoll': typeof import('../../driver/rollout/commands/previewAsRoll');
   'build/driver/stack/yamlEdit': typeof import('../../driver/stack/yamlEdit');
   'build/config/run/nodeChoices': typeof import('../../config/run/nodeChoices');
   'build/config/run/overrides': typeof import('../../config/run/overrides');

@@ -25,13 +25,11 @@ import { schematicOf } from './world/machines';
 import { configurationOf } from './world/settings';
 import type { Workload } from './world/workloads';
 import { World, type VolumeSpec } from './world/world';
+import type { RunSession } from '../../driver/run/session';
 
 const { rollBackOnRequest } = product('build/driver/rollout/commands/requestedRollback');
 const { roll } = product('build/driver/rollout/commands/roll');
 const { reconcile } = product('build/driver/engine/repairs/reconcile');
-const { rebootNode } = product('build/driver/rollout/commands/reboot');
-const { runningNode } = product('build/driver/rollout/node/runningNode');
-const { abortRollout } = product('build/driver/rollout/methods/nodesInProgress');
 const { drainHost, readHostPlan, resumeHost } = product('build/driver/features/power/host');
 const { shutDownCluster, startCluster } = product('build/driver/features/power/cluster');
 const { refuseCauses } = product('build/driver/rollout/guards/causes');
@@ -39,6 +37,8 @@ const { readState } = product('build/driver/engine/state/state');
 const { CommandError } = product('build/driver/run/exit');
 const { showsChange } = product('build/driver/run/runLog');
 const { eventText } = product('build/driver/show/text');
+const { runAbort } = product('build/driver/cli/commands/abort');
+const { runReboot } = product('build/driver/cli/commands/reboot');
 
 const DONE = 'exit code 0';
 /** Milliseconds without power. */
@@ -279,9 +279,7 @@ export class SimulatedSite implements Site {
   abort(host = 'laptop'): Run {
     return this.run(host, 'abort', async (options) => {
       await refuseCauses(options, 'abort', []);
-      await reconcile(options);
-      await abortRollout(options);
-      return 'exit code 0';
+      return `exit code ${await runAbort(options.stack, inSession(options), undefined, { yes: true })}`;
     });
   }
 
@@ -299,11 +297,7 @@ export class SimulatedSite implements Site {
   reboot(host: string, node: string): Run {
     return this.run(host, 'reboot', async (options) => {
       await refuseCauses(options, 'reboot', [node]);
-      await reconcile(options);
-      const exitCode = await rebootNode(options, await runningNode(options.stack, node), { mode: 'default' }, () =>
-        Promise.resolve(true),
-      );
-      return `exit code ${exitCode}`;
+      return `exit code ${await runReboot(options.stack, inSession(options), node, { mode: 'default', yes: true })}`;
     });
   }
 
@@ -431,6 +425,11 @@ export interface Options {
   runId: string;
   holder: string;
   signal: AbortSignal;
+}
+
+/** No live view has to make room for a prompt. */
+function inSession(options: Options): RunSession {
+  return { ...options, aside: (ask) => ask() };
 }
 
 const built = new Map<string, Entry[]>();

@@ -1,3 +1,4 @@
+import type { Stack } from '@pulumi/pulumi/automation';
 import { extname } from 'node:path';
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { named } from '@prox-ops/operations/runtime/words';
@@ -23,6 +24,7 @@ import { type ExitCodeFlag, exitCodeOfPlan } from '../pending';
 import { hasOutdatedComponents, plannedComponents } from '../../rollout/cluster/talosManifests';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
 import { StackView } from '../../engine/view';
+import type { RolloutContext } from '../../plan/rolloutContext';
 
 export interface PlanCommandOptions extends CommonOptions, PlanFlags, ExitCodeFlag {
   /** Files to write. The file extension selects the format. */
@@ -48,6 +50,22 @@ export async function planCommand(
   const stack = await openStack(project);
   await previewRollbacks(project, stack);
   const options = withPlanOptions(stack, flags);
+  const { plan, report, cluster } = await readWholePlan(stack, options);
+  for (const file of files) replaceFile(file, FORMATS[extname(file)]?.(stack.name, plan, report) ?? '');
+  addSummary(planMarkdown(stack.name, plan, report));
+  const text = planText(plan, { ...report, differences: notShownYet(report.differences ?? []) });
+  sayResult(options, planJson(stack.name, plan, report), text);
+  if (report.blockers.length > 0) return ExitCode.blocked;
+  if (flags.exitCode !== true) return ExitCode.ok;
+  const known = { machines: cluster.machines, lease: leaseIn(cluster) };
+  return exitCodeOfPlan(plan, known, () => hasOutdatedComponents(stack));
+}
+
+/** What `plan` shows. @throws CommandError for a node that is unknown, or that no rollout would change. */
+export async function readWholePlan(
+  stack: Stack,
+  options: Partial<ReturnType<typeof withPlanOptions>> = {},
+): Promise<{ plan: FullPlan; report: PreflightReport; cluster: RolloutContext }> {
   const view = new StackView(stack);
   await refuseWrongNodes(view, options);
   const { previewed, cluster } = await previewAsRoll(view, options.replace);
@@ -59,14 +77,7 @@ export async function planCommand(
   const { parallel = 1, ownNode } = options;
   if (parallel > 1)
     report.parallelPlan = { parallel, batches: planBatches(plan.nodes, cluster, { parallel, ownNode }) };
-  for (const file of files) replaceFile(file, FORMATS[extname(file)]?.(stack.name, plan, report) ?? '');
-  addSummary(planMarkdown(stack.name, plan, report));
-  const text = planText(plan, { ...report, differences: notShownYet(report.differences ?? []) });
-  sayResult(options, planJson(stack.name, plan, report), text);
-  if (report.blockers.length > 0) return ExitCode.blocked;
-  if (flags.exitCode !== true) return ExitCode.ok;
-  const known = { machines: cluster.machines, lease: leaseIn(cluster) };
-  return exitCodeOfPlan(plan, known, () => hasOutdatedComponents(stack));
+  return { plan, report, cluster };
 }
 
 function refuseCurrent({ pending, held }: FullPlan, names: string[] = []): void {

@@ -1,3 +1,4 @@
+import type { Stack } from '@pulumi/pulumi/automation';
 import { confirmed, requireTerminal } from '../ask';
 import type { ExitCode } from '../../run/exit';
 import { nodeInputs, runningNode } from '../../rollout/node/runningNode';
@@ -7,6 +8,7 @@ import { type RebootOptions, rebootNode } from '../../rollout/commands/reboot';
 import { overrideSettings, settingsFrom } from '../../stack/settings';
 import { inSession, reconcileFirst } from '../inSession';
 import { projectFrom, type RunOptions } from './options';
+import type { RunSession } from '../../run/session';
 
 export interface RebootCommandOptions extends RunOptions, RebootOptions {
   set?: string[];
@@ -21,13 +23,23 @@ export async function rebootCommand(name: string, options: RebootCommandOptions)
   // Refuses an unknown name.
   await nodeInputs(stack, name);
   requireTerminal(options.yes);
-  return inSession({ project, stack, command: 'reboot', arguments: [name], options }, async (session) => {
-    // Refuses a node that cannot be rebooted, before the state is corrected.
-    await runningNode(stack, name);
-    await reconcileFirst(stack, session, options.yes);
-    // The state now has the host to which the VM may have been migrated.
-    return rebootNode({ stack, ...session }, await runningNode(stack, name), options, (question) =>
-      session.aside(() => confirmed(question, 'yes', options.yes)),
-    );
-  });
+  return inSession({ project, stack, command: 'reboot', arguments: [name], options }, (session) =>
+    runReboot(stack, session, name, options),
+  );
+}
+
+/** The part of the command that needs no project folder. */
+export async function runReboot(
+  stack: Stack,
+  session: RunSession,
+  name: string,
+  options: RebootOptions & { yes?: boolean },
+): Promise<ExitCode> {
+  // Refuses a node that cannot be rebooted, before the state is corrected.
+  await runningNode(stack, name);
+  await reconcileFirst(stack, session, options.yes);
+  // The state now has the host to which the VM may have been migrated.
+  return rebootNode({ stack, ...session }, await runningNode(stack, name), options, (question) =>
+    session.aside(() => confirmed(question, 'yes', options.yes)),
+  );
 }

@@ -3,7 +3,7 @@ import { parseDocument } from 'yaml';
 import { publishedCause, publishedDifferences } from '@prox-ops/operations/runtime/findings/published';
 import { VM_TYPE } from '../engine/program';
 import { readVm } from '../engine/providers';
-import { product, viewOf } from '../product';
+import { product } from '../product';
 import type { RollRequest } from '../request';
 import { type Options, type Run, SimulatedSite } from '../site';
 import { HOST } from '../stackFile';
@@ -21,13 +21,11 @@ import {
 
 const { roll } = product('build/driver/rollout/commands/roll');
 const { withPlanOptions } = product('build/driver/cli/commands/planOptions');
-const { previewAsRoll } = product('build/driver/rollout/commands/previewAsRoll');
-const { readPlan } = product('build/driver/plan/readPlan');
-const { preflightReport } = product('build/driver/plan/preflightReport');
 const { readStackStatus, statusText } = product('build/driver/cli/commands/status');
 const { situationText } = product('build/driver/cli/situation/read');
 const { readState } = product('build/driver/engine/state/state');
 const { releaseEdits } = product('build/driver/stack/stackFile');
+const { readWholePlan } = product('build/driver/cli/commands/plan');
 
 const MINUTE = 60_000;
 /** Only a rollout has to report that a killed run has left Flux suspended. */
@@ -149,12 +147,8 @@ export class SimulatedHistory implements HistorySite {
 
   plan(): Promise<Plan | undefined> {
     const plan = this.read('plan', async ({ stack }) => {
-      const { previewed, cluster: context } = await previewAsRoll(viewOf(stack));
-      const planned = await readPlan(stack, previewed, context, {});
-      return {
-        nodes: planned.nodes.map(({ name, action }) => ({ name, action })),
-        ...(await preflightReport(stack, planned, context)),
-      };
+      const { plan: planned, report } = await readWholePlan(stack);
+      return { nodes: planned.nodes.map(({ name, action }) => ({ name, action })), ...report };
     });
     return plan.catch(() => undefined);
   }

@@ -19,14 +19,11 @@ const { abortRollout } = product('build/driver/rollout/methods/nodesInProgress')
 const { runningNode } = product('build/driver/rollout/node/runningNode');
 const { roll } = product('build/driver/rollout/commands/roll');
 const { planUp } = product('build/driver/rollout/commands/withoutDrain');
-const { planRoll } = product('build/driver/plan/rollPlan');
-const { readPlan } = product('build/driver/plan/readPlan');
-const { preflightReport } = product('build/driver/plan/preflightReport');
-const { readRolloutContext } = product('build/driver/plan/rolloutContext');
 const { hostPlanText, readHostPlan } = product('build/driver/features/power/host');
 const { checksText } = product('build/driver/show/checks');
 const { planText } = product('build/driver/show/planView');
 const { eventText } = product('build/driver/show/text');
+const { readWholePlan } = product('build/driver/cli/commands/plan');
 
 /** A worker on another host than the troubles. */
 const OTHER = 'w3';
@@ -81,9 +78,8 @@ const COMMANDS: Record<string, Act> = {
   health: async ({ stack }) => [healthReportText(await readHealth(stack))],
   verify: async ({ stack }) => [checksText(await verificationOf(withCertificates(stack), undefined))],
   plan: async ({ stack }) => {
-    const context = await readRolloutContext(viewOf(stack));
-    const plan = await readPlan(stack, await planRoll(viewOf(stack)), context, {});
-    return [planText(plan, await preflightReport(stack, plan, context))];
+    const { plan, report } = await readWholePlan(stack);
+    return [planText(plan, report)];
   },
   up: async (run, { site }) => {
     await refuseStaleState(viewOf(run.stack));

@@ -1,13 +1,10 @@
 import assert from 'node:assert/strict';
 import { BadDay } from '../../../simulation/histories/badDays/badDay';
 import { PastingOwner } from './pastingOwner';
-import { product, viewOf } from '../../../simulation/product';
+import { product } from '../../../simulation/product';
 
-const { planRoll } = product('build/driver/plan/rollPlan');
-const { readPlan } = product('build/driver/plan/readPlan');
-const { preflightReport } = product('build/driver/plan/preflightReport');
-const { readRolloutContext } = product('build/driver/plan/rolloutContext');
 const { planText } = product('build/driver/show/planView');
+const { readWholePlan } = product('build/driver/cli/commands/plan');
 
 const causesOf = async ({ site }: BadDay): Promise<string[]> => {
   const { status, situation } = await site.readStatus();
@@ -125,8 +122,7 @@ describe('a VM without its system disk', function () {
 
 function planOf({ site }: BadDay, node: string): Promise<string> {
   return site.read('plan', async ({ stack }) => {
-    const context = await readRolloutContext(viewOf(stack));
-    const plan = await readPlan(stack, await planRoll(viewOf(stack), {}, [], [node]), context, {});
-    return planText(plan, await preflightReport(stack, plan, context));
+    const { plan, report } = await readWholePlan(stack, { replace: [node] });
+    return planText(plan, report);
   });
 }

@@ -2,14 +2,12 @@ import assert from 'node:assert/strict';
 import { plannedFate } from '@prox-ops/operations/preflight/rules/storage/plannedFate';
 import type { DiskFate } from '@prox-ops/operations/runtime/contract/diskTerms';
 import { NO_TROUBLE } from '../../../simulation/process';
-import { product, viewOf } from '../../../simulation/product';
+import { product } from '../../../simulation/product';
 import { dataOn } from '../../../simulation/proxmox/guests';
 import { edited } from '../../../simulation/histories/edits';
 import { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
 
-const { previewAsRoll } = product('build/driver/rollout/commands/previewAsRoll');
-const { readPlan } = product('build/driver/plan/readPlan');
-const { preflightReport } = product('build/driver/plan/preflightReport');
+const { readWholePlan } = product('build/driver/cli/commands/plan');
 
 const [NODE, VM, HOLDER] = ['w2', 112, 1_000_112];
 const LOCAL = { system: 'local-lvm', data: 'local-lvm' };
@@ -39,9 +37,10 @@ function cutOffProxmox({ site: { world } }: ProxmoxHistory, fromPhase = ''): voi
 /** `refused` if the plan has a blocker. */
 function fateInPlan(history: ProxmoxHistory, replace: string[] = []): Promise<DiskFate> {
   return history.read('plan', async ({ stack }) => {
-    const { previewed, cluster } = await previewAsRoll(viewOf(stack), replace);
-    const plan = await readPlan(stack, previewed, cluster, { strategy: 'auto' });
-    const { blockers } = await preflightReport(stack, plan, cluster);
+    const {
+      plan,
+      report: { blockers },
+    } = await readWholePlan(stack, { replace, strategy: 'auto' });
     const change = plan.nodes.find(({ name }) => name === NODE) ?? assert.fail('the plan does not change the node');
     return blockers.some(({ code }) => code !== 'state-locked') ? 'refused' : plannedFate(change);
   });

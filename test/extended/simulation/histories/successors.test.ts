@@ -2,10 +2,9 @@ import assert from 'node:assert/strict';
 import { edited } from '../../../simulation/histories/edits';
 import { BadDay } from '../../../simulation/histories/badDays/badDay';
 import { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
-import { product, viewOf } from '../../../simulation/product';
+import { product } from '../../../simulation/product';
 
-const { previewAsRoll } = product('build/driver/rollout/commands/previewAsRoll');
-const { readPlan } = product('build/driver/plan/readPlan');
+const { readWholePlan } = product('build/driver/cli/commands/plan');
 
 describe('a minor release of Talos, if a new VM would be worse', () => {
   let site: ProxmoxHistory;
@@ -70,8 +69,7 @@ describe('what would be lost with a VM', () => {
 
   const reasonOf = (node: string) =>
     day.site.read('plan', async ({ stack }) => {
-      const { previewed, cluster } = await previewAsRoll(viewOf(stack));
-      const { nodes } = await readPlan(stack, previewed, cluster, {});
+      const { nodes } = (await readWholePlan(stack)).plan;
       return nodes.find(({ name }) => name === node)?.choice ?? '';
     });
 

@@ -62,7 +62,7 @@ describe(`what prox-ops assumes of LINSTOR, with ${OWN ? 'your' : "the lab's"} c
     tieBreaker: resources.find((one) => hasFlag(one, 'TIE_BREAKER'))?.node_name,
     quorum: definitions[0]?.props?.[QUORUM],
   });
-  const missing = (view: LinstorView) => missingProtection(view).map(({ key }) => key);
+  const missing = (view: LinstorView) => missingProtection(view).map(({ object }) => object);
   const has = (node: string) => (view: LinstorView) => view.resources.some(({ node_name }) => node_name === node);
 
   /** As a run does up to the return of the node. */

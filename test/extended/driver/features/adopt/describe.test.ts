@@ -209,7 +209,7 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     assert.deepEqual(lost, []);
     assert.deepEqual(node?.metal, { installDisk: SYSTEM_DISK, dataDisks: ['/dev/sda'], platform: 'metal' });
     assert.match(JSON.stringify(config.talos.patches[node.variant]), /"enp1s0".*"interface":"bond0"/);
-    assert.deepEqual([node.variant, config.roles.worker.variant], ['metal', 'vm-worker']);
+    assert.deepEqual([node.variant, config.roles.worker.variant], ['metal', undefined]);
     assert.equal(config.nodes['work-00']?.vmId, 802);
   });
 

@@ -165,7 +165,7 @@ function addressFamily(family: 4 | 6): Row {
   };
 }
 
-/** Talos tells the addresses of pods from those of the machine by the pod subnets, also in its firewall. */
+/** Talos recognizes the addresses of pods by the pod subnets, also in its firewall. */
 function addressPool(family: 4 | 6): Row {
   return (value, facts) => {
     const subnets = podSubnets(facts, family);

@@ -55,7 +55,7 @@ export const PORTS: Port[] = [
   },
 ];
 
-/** The ports that Talos' firewall closes on a machine. Talos opens none by itself, except on the link of KubeSpan. */
+/** The ports that Talos' firewall closes on a machine. Talos opens none automatically, except on the link of KubeSpan. */
 export function* closedPorts(machine: PatchedMachine, all: PatchedMachine[]): Generator<Problem> {
   const { config, documents, setting, placeOf } = machine;
   const blocks = documents.some(({ kind, ingress }) => kind === 'NetworkDefaultActionConfig' && ingress === 'block');

@@ -51,7 +51,7 @@ async function severities(config: StackConfig, joined: string[], workDir = '.'):
   );
 }
 
-describe('config: a fact that stands in two places', () => {
+describe('config: a fact that is written in two places', () => {
   describe("Cilium's values and the patched machine", () => {
     const folder = folders();
     const shipped: unknown = parse(readFileSync(join(REPOSITORY, 'cilium.yaml'), 'utf8'));

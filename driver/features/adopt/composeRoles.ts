@@ -56,7 +56,7 @@ function forFirstWorker(all: Node[], hasMetal: boolean): Mapping {
 function without(node: Mapping, shared: Mapping): Mapping {
   const rest = mapValues(shared, (value, key) => {
     const own = node[key] ?? (node['metal'] ? undefined : mapping(VALUES)[key]);
-    if (Array.isArray(value)) return difference(listOf(own), value);
+    if (Array.isArray(value)) return difference(listOf(own), listOf(value));
     return isMapping(value) ? unusualValues(mapping(own), value) : own === value ? undefined : own;
   });
   return withoutEmptyValues({ ...node, ...rest });

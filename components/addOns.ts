@@ -103,7 +103,9 @@ export class AddOns extends Component<AddOnsArgs> {
     const { config, cilium } = this.args;
     const directory = pulumi.getRootDirectory();
     const chart = withRunError(() => {
-      const problems = isNewCluster ? missingCrds(config, directory).certain : [];
+      const problems = isNewCluster
+        ? missingCrds(config, directory).filter(({ certain }) => certain === 'in a new cluster')
+        : [];
       if (!cilium) problems.push(...refusedCiliumValues(config, directory));
       if (problems.length > 0) throw new ConfigError(problems);
       return cilium ?? ciliumRelease(config, directory);

@@ -14,12 +14,6 @@ interface CrdUse {
   isCertain: boolean;
 }
 
-export interface MissingCrds {
-  /** An installation in an empty cluster fails. */
-  certain: Problem[];
-  likely: Problem[];
-}
-
 const MONITORING = 'monitoring.coreos.com';
 
 /** Keys by which charts usually switch on the objects of the Prometheus operator. */
@@ -39,8 +33,8 @@ const CILIUM_CONDITIONS: Record<string, Record<string, boolean>> = {
 };
 
 /** Values of the first build's charts that need a CRD which nothing installs before them. @param directory of the stack file. */
-export function missingCrds(config: StackConfig, directory: string): MissingCrds {
-  const found: MissingCrds = { certain: [], likely: [] };
+export function missingCrds(config: StackConfig, directory: string): Problem[] {
+  const found: Problem[] = [];
   const { cilium, bootstrap = [] } = config;
   const ofCilium = ciliumUses(ciliumValues(config, directory) ?? {});
   if (ofCilium.length === 0 && bootstrap.length === 0) return found;
@@ -51,8 +45,7 @@ export function missingCrds(config: StackConfig, directory: string): MissingCrds
       'Turn it off in that file, and let Flux or Argo CD turn it on. Or set cluster.cni to none, and list the CRDs ' +
       'and then Cilium in prox-ops:bootstrap.';
     const isCertain = use.isCertain && !hasDownloads;
-    const problem = problemOf(['cilium', 'values'], 'Cilium', cilium?.values ?? '', { ...use, isCertain }, remedy);
-    found[isCertain ? 'certain' : 'likely'].push(problem);
+    found.push(problemOf(['cilium', 'values'], 'Cilium', cilium?.values ?? '', { ...use, isCertain }, remedy));
   }
   for (const [index, entry] of bootstrap.entries()) {
     const { objects, values } = readEntry(entry, index, directory);
@@ -60,7 +53,7 @@ export function missingCrds(config: StackConfig, directory: string): MissingCrds
     installed += ` ${groups.join(' ')} ${/prometheus/.test(entry.chart ?? '') ? MONITORING : ''}`;
     for (const use of monitorUses(values).filter(({ group }) => !installed.includes(group))) {
       const remedy = 'Turn it off in that file, or list the CRDs before this entry.';
-      found.likely.push(problemOf(['bootstrap', index, 'values'], entry.name ?? '', entry.values ?? '', use, remedy));
+      found.push(problemOf(['bootstrap', index, 'values'], entry.name ?? '', entry.values ?? '', use, remedy));
     }
   }
   return found;
@@ -70,8 +63,9 @@ function problemOf(at: PropertyKey[], product: string, file: string, use: CrdUse
   const { path, group, isCertain } = use;
   const sentence =
     `A new cluster ${isCertain ? 'cannot' : 'may fail to'} install ${product}, because ${path} in ${file} needs the CRDs ` +
-    `of ${group}, and nothing installs them before it. ${remedy}`;
-  return new Problem(at, `the CRDs of ${group} before ${product}`, `${path} in ${file}`, sentence);
+    `of ${group}, and nothing installs them before it.`;
+  const certain = isCertain ? 'in a new cluster' : 'possibly in a new cluster';
+  return new Problem(at, `the CRDs of ${group} before ${product}`, `${path} in ${file}`, sentence, { certain, remedy });
 }
 
 function ciliumUses(values: Mapping): CrdUse[] {

@@ -30,7 +30,9 @@ export function requireAddOnFiles(config: StackConfig, directory: string): strin
   hideDecrypted(Object.keys(config.nodes));
   const all = [...problems, ...refusedCiliumValues(config, directory), ...undecrypted.slice(0, 1)];
   if (all.length > 0) throw new CommandError(new ConfigError(all).message);
-  return missingCrds(config, directory).likely.map(({ message }) => message);
+  return missingCrds(config, directory).flatMap(({ certain, message }) =>
+    certain === 'in a new cluster' ? [] : message,
+  );
 }
 
 function addOnProblems(config: StackConfig, directory: string): FileProblems {

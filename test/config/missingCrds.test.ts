@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
+import { partition } from 'es-toolkit/array/partition';
 import { missingCrds } from '../../config/failures/missingCrds';
 import type { StackConfig } from '../../config/schema';
 import { production, REPOSITORY } from '../support/stack-files';
@@ -25,7 +26,7 @@ describe('values that need a CRD which a new cluster lacks', () => {
     writeFileSync(join(directory, 'cilium.yaml'), JSON.stringify({ ...SHIPPED, ...cilium }));
     const config = production();
     change(config);
-    const { certain, likely } = missingCrds(config, directory);
+    const [certain, likely] = partition(missingCrds(config, directory), (one) => one.certain === 'in a new cluster');
     return { certain: certain.map((one) => one.found), likely: likely.map((one) => one.found) };
   }
 

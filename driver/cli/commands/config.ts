@@ -40,9 +40,13 @@ export async function configCheckCommand(options: CommonOptions & { online?: boo
   const project = projectFrom(options);
   const { stackFile } = project;
   refuseOutdatedSdk(project.directory);
-  const read = withFilesChecked(await checkStackFile(stackFile, { runsSops: true }), project);
-  const ofStack = await withOtherStacks(await withFailures(await withPatchesChecked(read), project), project);
-  const checked = await withPoliciesChecked(ofStack, project);
+  let checked = await checkStackFile(stackFile, { runsSops: true });
+  for (const check of [checkFiles, checkPatches, checkFailures, checkOtherStacks, checkPolicies]) {
+    const { config } = checked;
+    if (!config || checked.problems.length > 0) break;
+    const { problems = [], warnings = [] } = await check(config, checked, project);
+    checked = { ...checked, problems, warnings: [...checked.warnings, ...warnings] };
+  }
   // Ask Proxmox as well.
   if (options.online === true && checked.config && checked.problems.length === 0)
     await refuseMissingPrivileges(await tokenOf(project), checked.config);
@@ -50,26 +54,24 @@ export async function configCheckCommand(options: CommonOptions & { online?: boo
   return checked.problems.length === 0 ? ExitCode.ok : ExitCode.error;
 }
 
-/** Adds the problems of the files that only a first build reads. A pull request has no key, so what it hides is only named. */
-function withFilesChecked(checked: CheckedStack, { directory }: Project): CheckedStack {
-  const { config, problems, warnings, undecrypted, locate } = checked;
-  if (!config || problems.length > 0) return checked;
+type Found = Partial<Pick<CheckedStack, 'problems' | 'warnings'>>;
+
+/** The files that only a first build reads. A pull request has no key, so what it hides is only named. */
+function checkFiles(config: StackConfig, { undecrypted, locate }: CheckedStack, { directory }: Project): Found {
   const first = firstBuildProblems(config, directory);
   const unchecked = [...undecrypted, ...first.undecrypted.map(locate)].map((one) => ({
     ...one,
     message: `Not checked: ${one.message ?? ''}`,
   }));
   // A cluster that exists may have the CRDs, and may share the values with Flux or Argo CD.
-  const { certain, likely } = missingCrds(config, directory);
-  const ofCrds = [...certain, ...likely].map(locate);
-  return { ...checked, problems: first.problems.map(locate), warnings: [...warnings, ...unchecked, ...ofCrds] };
+  const ofCrds = missingCrds(config, directory).map(locate);
+  return { problems: first.problems.map(locate), warnings: [...unchecked, ...ofCrds] };
 }
 
-/** Adds what Talos refuses, and warns of the patches that it could not check. */
-async function withPatchesChecked(checked: CheckedStack): Promise<CheckedStack> {
-  const { config, problems, warnings, locate } = checked;
-  const patches = [...patchPaths(config ?? {})];
-  if (!config || problems.length > 0 || patches.length === 0) return checked;
+/** What Talos refuses, and the patches that it could not check. */
+async function checkPatches(config: StackConfig, { locate }: CheckedStack): Promise<Found> {
+  const patches = [...patchPaths(config)];
+  if (patches.length === 0) return {};
   const unchecked = (at: PropertyKey[], why: string): Problem =>
     new Problem(at, 'a check by talosctl', `none: ${why}`, `Talos has not checked this, because ${why}`);
   try {
@@ -78,21 +80,15 @@ async function withPatchesChecked(checked: CheckedStack): Promise<CheckedStack> 
     const encrypted = patches.filter(([patch]) => isEncrypted(patch));
     const skipped = encrypted.map(([, at]) => unchecked(at, `the patch has a secret. To check it: ${proxOps('plan')}`));
     const lost = refused.length > 0 ? [] : await lostValues(config);
-    return {
-      ...checked,
-      problems: refused.map(locate),
-      warnings: [...warnings, ...[...grouped(skipped), ...lost].map(locate)],
-    };
+    return { problems: refused.map(locate), warnings: [...grouped(skipped), ...lost].map(locate) };
   } catch (error) {
-    const skipped = unchecked(['talos', 'patches'], `talosctl does not work: ${messageOf(error)}`);
-    return { ...checked, warnings: [...warnings, locate(skipped)] };
+    return { warnings: [locate(unchecked(['talos', 'patches'], `talosctl does not work: ${messageOf(error)}`))] };
   }
 }
 
-/** Adds what Talos accepts, and what then fails. A patch that cannot be read here may be the cure. */
-async function withFailures(checked: CheckedStack, project: Project): Promise<CheckedStack> {
-  const { config, problems, warnings, undecrypted, locate } = checked;
-  if (!config || problems.length > 0) return checked;
+/** What Talos accepts, and what then fails. A patch that cannot be read here may be the cure. */
+async function checkFailures(config: StackConfig, checked: CheckedStack, project: Project): Promise<Found> {
+  const { undecrypted, locate } = checked;
   const isComplete = undecrypted.length === 0 && ![...patchPaths(config).keys()].some((patch) => 'secure' in patch);
   // The settings of an extension are usually what an encrypted patch has.
   const all = failuresOf(config, project.directory, undefined, {}, await meantSecretsOf(config, checked, project));
@@ -100,7 +96,7 @@ async function withFailures(checked: CheckedStack, project: Project): Promise<Ch
   const isNew = failures.some(({ certain }) => certain === 'in a new cluster') && (await isUnbuilt(checked, project));
   const refusing = ['always', ...(isNew ? ['in a new cluster'] : [])];
   const [refused, others] = partition(failures, ({ certain }) => isComplete && refusing.includes(certain));
-  return { ...checked, problems: refused.map(locate), warnings: [...warnings, ...others.map(locate)] };
+  return { problems: refused.map(locate), warnings: others.map(locate) };
 }
 
 /** Without a state, only a stack that has been set up can have nodes. */
@@ -127,27 +123,18 @@ async function meantSecretsOf(
     .then(meantSecrets, () => (isSetUp(checked) ? undefined : () => false));
 }
 
-async function withOtherStacks(checked: CheckedStack, project: Project): Promise<CheckedStack> {
-  const { config, problems, warnings, locate } = checked;
-  if (!config || problems.length > 0) return checked;
-  return { ...checked, warnings: [...warnings, ...(await sharedWithOtherStacks(config, project)).map(locate)] };
+async function checkOtherStacks(config: StackConfig, { locate }: CheckedStack, project: Project): Promise<Found> {
+  return { warnings: (await sharedWithOtherStacks(config, project)).map(locate) };
 }
 
-/** Adds the packs that are missing, and what is wrong in the policy file. */
-async function withPoliciesChecked(checked: CheckedStack, project: Project): Promise<CheckedStack> {
-  const { config, problems, warnings, locate } = checked;
-  if (!config || problems.length > 0) return checked;
+/** The packs that are missing, and what is wrong in the policy file. */
+async function checkPolicies(_: StackConfig, { locate }: CheckedStack, project: Project): Promise<Found> {
   const missing = missingPacks(project.stackFile);
-  if (missing.length > 0) return { ...checked, problems: missing.map(locate) };
+  if (missing.length > 0) return { problems: missing.map(locate) };
   const stack = readableStack(project);
-  const policies = await checkPolicyFile(stack);
+  const { problems = [], warnings = [] } = (await checkPolicyFile(stack)) ?? {};
   const inItsFile = (problem: FileProblem): FileProblem => ({ ...problem, file: basename(policyPathOf(stack)) });
-  if (!policies) return checked;
-  return {
-    ...checked,
-    problems: policies.problems.map(inItsFile),
-    warnings: [...warnings, ...policies.warnings.map(inItsFile)],
-  };
+  return { problems: problems.map(inItsFile), warnings: warnings.map(inItsFile) };
 }
 
 /** From the environment if set: a stack that was never built has no token in its state. */

@@ -98,7 +98,7 @@ function ofDataDisk(sides: Sides, disk: LiveDisk): ManualChange | undefined {
 function unreachableHolder({ user, owner, volume }: LiveDisk): ManualChange | undefined {
   if (!owner || owner.node === user.host) return undefined;
   const [{ node, host }, name] = [user, diskHolderName(user)];
-  const message = `${node} cannot get a new VM, because VM ${owner.vmid} (${name}), which keeps its data disk (${volume}), is on the host ${owner.node}, which does not answer.`;
+  const message = `${node} cannot be upgraded or replaced, because VM ${owner.vmid} (${name}), which keeps its data disk (${volume}), is on the host ${owner.node}, which does not answer.`;
   const move = [
     'mv',
     `/etc/pve/nodes/${owner.node}/qemu-server/${owner.vmid}.conf`,

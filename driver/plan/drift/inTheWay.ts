@@ -78,8 +78,8 @@ function blocking(manual: ManualChange): Finding {
 function blocksDeletion(changes: PlannedNode[], { action, difference: { of } }: ManualChange): boolean {
   // Either machine may get the requests for the node.
   if (action === 'clone-start') return changes.length > 0;
-  // Without its holder, the plan cannot even tell whether the disk is left behind.
-  if (action === 'holder-unreachable') return changes.some(replacesVm);
+  // An upgrade in place asks the holder, too, and without it the plan cannot tell whether the disk is left behind.
+  if (action === 'holder-unreachable') return changes.some((one) => one.action !== 'apply');
   const [replacement] = changes.filter(replacesVm);
   // The machine would not return with its disks.
   const stops = changes.some((one) => keepsVm(one) && isDrained(one) && one.action !== 'drain');

@@ -99,6 +99,16 @@ describe('the holder of a data disk on a host that stays off', function () {
     return day;
   }
 
+  it('blocks an upgrade before the first node, although that could keep the VM', async () => {
+    const day = await afterFailover();
+    await assertRuns(day, 'release v1.13.0 --kubernetes v1.34.1');
+    const { exitCode, begun, output } = await day.run('roll');
+    assert.deepEqual([exitCode, begun], [2, []], output);
+    await followOnHost(day, output);
+    await assertRuns(day, 'roll');
+    await assertWhole(day);
+  });
+
   const CHANGES: Record<string, [edits: Record<string, unknown>, command: string]> = {
     'a new VM': [{}, 'roll --replace c2 --replace w1'],
     'a move to another host': [{ 'nodes.w1.host': 'thor' }, 'roll --nodes w1'],

@@ -47,7 +47,7 @@ describe('a node whose release is not at fault', () => {
         const { outside } = site.world.machines;
         outside.lose(service);
         await assertHeld(site, request.nodes[0]!, () => outside.restore());
-        assert.match(site.story, new RegExp(`(failed after|rolled back)[^]*\\b${service}\\b[^]*stopped: `));
+        assert.match(site.story, new RegExp(`(failed after|rolled back)[^]*\\b${service}\\b[^]*exit code 4`));
       });
 
   it('is still rolled back on request if its VM could not be created', async () => {

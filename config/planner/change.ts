@@ -1,5 +1,9 @@
-import type { KubernetesPart } from '@prox-ops/operations/cluster/kubernetesParts';
-import { OF_SETTINGS, type NodeAction, type SettingsAction } from '@prox-ops/operations/preflight/action';
+import {
+  type KubernetesPart,
+  OF_SETTINGS,
+  type NodeAction,
+  type SettingsAction,
+} from '@prox-ops/operations/preflight/action';
 import { named } from '@prox-ops/operations/runtime/words';
 import { differencesNeeding, type Difference } from './differences';
 

@@ -1,4 +1,4 @@
-import { probeOnRequest } from '@prox-ops/operations/checks/networkProbes';
+import { probeOnRequest } from '@prox-ops/operations/checks/network';
 import { failingLogs, type LogEnd } from '@prox-ops/operations/checks/nodeLogs';
 import { ownChecks } from '@prox-ops/operations/checks/own/ownChecks';
 import { awaitRestored } from '@prox-ops/operations/checks/restores';

@@ -94,9 +94,10 @@ function requestOf(live: LiveCluster, target: TargetReleases, keepsVm: boolean):
 
 /** Only a machine that answers can show that a device is not a part of its system disk. */
 function assumedCustody(node: string, { snapshot }: LiveCluster): CustodyKind {
-  const paths = snapshot.dataDisks[node];
+  const disks = snapshot.disks?.[node];
+  if (!disks || disks.isUnread) return 'none';
   const copies = systemsOf(snapshot).flatMap((system) => [...system.copies(node), ...system.lastCopies(node, [])]);
-  const isUsed = paths !== undefined && (paths.length > 0 || copies.some(({ place }) => place === 'device'));
+  const isUsed = disks.places.paths.length > 0 || copies.some(({ place }) => place === 'device');
   return isUsed ? 'ownedByVm' : 'none';
 }
 
@@ -132,8 +133,8 @@ function apiOutage(nodes: InspectedNode[]): PredictedOutage[] {
 }
 
 function gapsOf({ nodes, snapshot, refused, gaps }: LiveCluster, admission: Finding[]): Gap[] {
-  const { etcd, linstor, dataDisks } = snapshot;
-  const unreachable = nodes.filter(({ name }) => dataDisks[name] === undefined).map(({ name }) => name);
+  const { etcd, linstor, disks = {} } = snapshot;
+  const unreachable = nodes.filter(({ name }) => !disks[name] || disks[name].isUnread).map(({ name }) => name);
   const gap = (essential: boolean, what: string, why: string | false | undefined): Gap[] =>
     why ? [{ what, why, essential }] : [];
   const whyNoDisks =

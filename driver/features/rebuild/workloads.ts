@@ -1,9 +1,9 @@
+import { probeOnRequest } from '@prox-ops/operations/checks/network';
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
 import { applicationsCheck } from '@prox-ops/operations/checks/applications';
 import { reportBuilt } from '@prox-ops/operations/lease/rolloutStatus';
 import { followFlux } from '@prox-ops/operations/checks/flux';
-import { probeOnRequest } from '@prox-ops/operations/checks/networkProbes';
 import { awaitRestored } from '@prox-ops/operations/checks/restores';
 import { storageReport, type NewDisks, type StorageReport } from '@prox-ops/operations/checks/storageReport';
 import type { Talos } from '@prox-ops/operations/clients/talos';

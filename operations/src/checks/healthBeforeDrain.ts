@@ -1,16 +1,20 @@
+import { KubernetesError } from '../clients/kubernetes.js';
 import { baselineOf, type Baseline } from '../cluster/baseline.js';
+import { isBroken } from '../cluster/nodes.js';
+import { readNode } from '../node/cordon.js';
+import { isAcceptedMissing } from '../workloads/accepted.js';
 import { cephCheck } from './ceph.js';
-import type { Check, CheckContext } from '../cluster/check.js';
+import { type Check, type CheckContext, symptomsText, sentencesOf } from '../cluster/check.js';
 import { dnsCheck } from './dns.js';
-import { fluxBeforeCheck } from './flux.js';
+import { fluxBeforeCheck, fluxProblems, type FluxFinding } from './flux.js';
 import { gpuCheck } from './gpu.js';
 import { longhornCheck } from './longhorn.js';
 import { podsBeforeCheck } from './pods.js';
 import { runChecks, type CheckReport, type HealthReport } from './runner.js';
 import { storageBeforeCheck } from './storage.js';
-import type { Step } from '../step/step.js';
+import { type Step, waitFor } from '../step/step.js';
 import { recordProgress, type HeldLease } from '../lease/rolloutLease.js';
-import { mismatchText } from '../runtime/errors.js';
+import { mismatchText, onError, PreconditionFailed } from '../runtime/errors.js';
 import { type Finding, findingsAbout } from '../runtime/findings/finding.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { person } from '../runtime/findings/ways.js';
@@ -88,4 +92,47 @@ function baselineFrom({ checks }: HealthReport): Baseline {
       checks.filter(({ id }) => id === check.id).map(({ result }) => ({ check, result })),
     ),
   );
+}
+
+/** Milliseconds. */
+const LOOK_EVERY = 5_000;
+
+/**
+ * Waits until Flux has finished what it is doing. A drain may interrupt that work, and only its result shows whether an
+ * object fails without our help.
+ * @returns the keys of the objects that have failed. Flux retries these, so they may be at work again at any moment.
+ * @throws PreconditionFailed if one stays at work.
+ */
+export async function waitForFlux(step: Step, { wasInService, record }: HeldLease): Promise<ReadonlySet<string>> {
+  const { session, settings, ctx } = step;
+  let failed = new Set<string>();
+  let working: FluxFinding[] = [];
+  // Flux may wait for pods of a node that is out of service or broken.
+  if (!wasInService || record.inProgress.length > 1) return failed;
+  const leaveToHealthCheck = onError([KubernetesError], () => ({ problems: [] }));
+  await waitFor<void>(step, {
+    timeout: settings.healthTimeout,
+    every: LOOK_EVERY,
+    look: async () => {
+      const { problems } = await fluxProblems(session.kubernetes, ctx.clock.now()).catch(leaveToHealthCheck);
+      failed = new Set(
+        problems.filter(({ object, atWork }) => !atWork || failed.has(object)).map(({ object }) => object),
+      );
+      working = problems.filter(
+        ({ object, acceptedAs }) => !failed.has(object) && !isAcceptedMissing(acceptedAs, settings),
+      );
+      if (working.length === 0 || isBroken(await readNode(step))) return { done: undefined };
+      return { waiting: `Flux to finish its work: ${symptomsText(working)}`, left: { objects: working.length } };
+    },
+    onTimeout: () => {
+      const subjects = working.map(({ acceptedAs }) => acceptedAs);
+      throw new PreconditionFailed({
+        message: `Flux has not finished its work within ${settings.healthTimeout} s (rollout.healthTimeout), and a drain could interrupt it. ${sentencesOf(working).join(' ')}`,
+        expected: `Flux to finish its work within ${settings.healthTimeout} s (rollout.healthTimeout), because a drain could interrupt it`,
+        found: symptomsText(working),
+        remedy: { fix: 'wait until Flux has finished', next: 'retry', accept: ['continue without waiting', subjects] },
+      });
+    },
+  });
+  return failed;
 }

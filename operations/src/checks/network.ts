@@ -1,4 +1,12 @@
+import type { Session } from '../clients/session.js';
 import { skipped, type Check } from '../cluster/check.js';
+import { fenced } from '../lease/rolloutLease.js';
+import type { ClusterAccess } from '../runtime/contract/contract.js';
+import { ownNodes } from '../step/ownCluster.js';
+import type { Step } from '../step/step.js';
+import type { Resolver } from './probe/manifest.js';
+import { NetworkProbe } from './probe/networkProbe.js';
+import type { Writer } from './retries.js';
 
 export const networkCheck: Check = {
   id: 'network',
@@ -10,3 +18,26 @@ export const networkCheck: Check = {
     return ctx.probe.look(ctx);
   },
 };
+
+/** Probes the network from the node that has just joined, while its lease is held. */
+export function probeDuringJoin(step: Step, pullsImage = false, resolver?: Resolver): NetworkProbe {
+  const write: Writer = (act) => fenced(step, act);
+  return new NetworkProbe({ node: step.node.name, write, signal: step.ctx.signal, pullsImage, resolver });
+}
+
+/**
+ * Probes the network on request, from this node or a worker in service. @throws PreconditionFailed before its first write if the API
+ * is another cluster's.
+ */
+export function probeOnRequest(
+  session: Session,
+  access: ClusterAccess,
+  signal: AbortSignal,
+  node?: string,
+): NetworkProbe {
+  const write: Writer = async (act) => {
+    await ownNodes(session, access);
+    return act();
+  };
+  return new NetworkProbe({ write, signal, node });
+}

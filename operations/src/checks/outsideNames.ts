@@ -5,9 +5,10 @@ import { recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { readNode } from '../node/cordon.js';
 import type { Step } from '../step/step.js';
 import { isAcceptedMissing, subjectOn } from '../workloads/accepted.js';
-import { probeDuringJoin } from './networkProbes.js';
+import { probeDuringJoin } from './network.js';
 import type { Resolver } from './probe/manifest.js';
 import { dnsPods } from './probe/place.js';
+import { checkContextOf } from './runner.js';
 
 type FailedCheck = Extract<CheckResult, { outcome: 'fail' }>;
 
@@ -25,8 +26,7 @@ export async function recordNamePaths(step: Step): Promise<void> {
 export async function workingNamePaths(step: Step): Promise<NamePath[]> {
   const node = isWanted(step) ? await readNode(step) : undefined;
   if (!node || !holds(node, 'Ready')) return [];
-  const { session, settings, inputs, ctx } = step;
-  const context = { session, settings, access: inputs.access, clock: ctx.clock };
+  const context = checkContextOf(step);
   const lookups = new Lookups(step);
   const ask = (): Promise<FailedCheck[][]> => Promise.all(PATHS.map((path) => lookups.failures(context, path)));
   let failures = await ask();

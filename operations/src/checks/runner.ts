@@ -11,6 +11,7 @@ import {
   type CheckRound,
 } from '../cluster/check.js';
 import type { Finding } from '../runtime/findings/finding.js';
+import type { Step } from '../step/step.js';
 import { dnsCheck } from './dns.js';
 import { fluxCheck } from './flux.js';
 import { gpuCheck } from './gpu.js';
@@ -64,6 +65,10 @@ const ROUND_EVERY = 5_000;
  * it copies the data of a lost OSD.
  */
 const STUCK_AFTER = 30 * 60_000;
+
+export function checkContextOf({ session, settings, inputs, ctx }: Step): CheckContext {
+  return { session, settings, access: inputs.access, clock: ctx.clock };
+}
 
 /**
  * Runs all checks once, each for at most `healthCheckTimeout`. An error in a check counts as its failure.

@@ -17,6 +17,7 @@ import {
   lacksVm,
   type NodeFacts,
   kubernetesNodeOf,
+  isReady,
 } from './facts.js';
 import { NODE_ROWS } from './nodeRows.js';
 import { hasOtherAddress } from './otherAddress.js';
@@ -119,8 +120,8 @@ export function proxmoxCause(proxmox: DiagnosisFacts['proxmox']): Diagnosed | un
 }
 
 /** The same for a caller that has asked about one host. */
-export function hostCause(site: ProxmoxSite, name: string, host: string, vmId = 0): Diagnosed | undefined {
-  const member = { name, role: 'worker', address: '', vm: { vmId, host }, isOut: true } as const;
+export function hostCause(site: ProxmoxSite, name: string, host: string): Diagnosed | undefined {
+  const member = { name, role: 'worker', address: '', vm: { vmId: 0, host }, isOut: true } as const;
   const facts = { proxmox: { value: site }, kubernetes: { value: [] }, nodes: [{ member }] };
   return causesOf(facts).find(({ node }) => node === name);
 }
@@ -212,33 +213,31 @@ function vmOutage({ member, vm, etcd, obstacles = [] }: NodeFacts, facts: Diagno
 /** A node that a run has out of service need not work. But that run may be why it does not. */
 function inNode(node: NodeFacts, facts: DiagnosisFacts): NodeKind[] {
   const { member, machine, installed, condition } = node;
-  const listed = kubernetesNodeOf(facts, member);
-  const isReady = listed !== undefined && holds(listed, 'Ready');
   if (hasOtherAddress(node)) return ['other address'];
   if (isOutside(condition)) return [condition.kind];
   if (awaitsControlPlane(facts, node)) return [];
-  if (installed !== undefined && machine?.machine === 'silent' && !isReady) return ['release does not boot'];
+  if (installed !== undefined && machine?.machine === 'silent' && !isReady(facts, member))
+    return ['release does not boot'];
   if (!member.isOut) return inMachine(node, facts);
-  if (!installed || !isReady) return [];
+  if (!installed || !isReady(facts, member)) return [];
   const { installBoot } = facts.lease?.inProgress.find((one) => one.node === member.name) ?? {};
-  const { bootID, osImage = '' } = listed.status?.nodeInfo ?? {};
+  const { bootID, osImage = '' } = kubernetesNodeOf(facts, member)?.status?.nodeInfo ?? {};
   return bootID !== installBoot && !osImage.includes(`(${installed})`) ? ['release reverted'] : [];
 }
 
 function inMachine(node: NodeFacts, facts: DiagnosisFacts): NodeKind[] {
   const { member, machine } = node;
   const listed = kubernetesNodeOf(facts, member);
-  const isReady = listed !== undefined && holds(listed, 'Ready');
   if (machine?.machine === 'of other CA' || (machine?.machine === 'ours' && machine.value.length > 0))
     return ['other authorities'];
   if (machine?.machine === 'in maintenance') return ['no configuration'];
-  if (machine?.machine === 'silent' && isReady) return ['talos silent'];
+  if (machine?.machine === 'silent' && isReady(facts, member)) return ['talos silent'];
   // If nothing answers, the trouble may be on this side.
   if (machine?.machine === 'silent') return answersAnything(facts) ? ['machine silent'] : [];
   const ofControlPlane = inControlPlane(node, facts);
   if (!('value' in facts.kubernetes)) return ofControlPlane;
   if (!listed) return [...ofControlPlane, 'unregistered'];
-  if (!isReady) return [...ofControlPlane, 'not ready'];
+  if (!isReady(facts, member)) return [...ofControlPlane, 'not ready'];
   return pressuresOn(listed).length > 0 ? [...ofControlPlane, 'pressure'] : ofControlPlane;
 }
 

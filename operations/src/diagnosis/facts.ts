@@ -1,11 +1,10 @@
-import { type Node, talosAddress } from '../clients/kubernetesObjects.js';
+import { type Node, talosAddress, holds } from '../clients/kubernetesObjects.js';
 import type { ProxmoxSite, SiteGuest } from '../clients/proxmox/inventory.js';
 import type { EtcdStatus } from '../clients/talosOutput.js';
 import type { AuthenticatedAnswer } from '../cluster/caCertificates.js';
-import type { Finding } from '../runtime/findings/finding.js';
+import type { Finding, FindingWith } from '../runtime/findings/finding.js';
 import { type EtcdView, memberAt } from '../cluster/etcdView.js';
 import type { NodeTarget } from '../runtime/contract/contract.js';
-import type { FindingWith } from '../runtime/findings/finding.js';
 import { type Read, valueOf } from '../runtime/read.js';
 import type { Satellites } from '../storage/linstor/rules.js';
 import type { RolloutLease } from '../lease/leaseRecord.js';
@@ -170,6 +169,11 @@ export function kubernetesNodeOf(
   { name }: Pick<Member, 'name'>,
 ): Node | undefined {
   return valueOf(kubernetes)?.find(({ metadata }) => metadata.name === name);
+}
+
+export function isReady(facts: DiagnosisFacts, member: Member): boolean {
+  const node = kubernetesNodeOf(facts, member);
+  return node !== undefined && holds(node, 'Ready');
 }
 
 /** A host that is only unreachable keeps its VMs, and so does a part of a Proxmox cluster without quorum. */

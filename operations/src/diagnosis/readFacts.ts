@@ -2,7 +2,7 @@ import { fewAtOnce } from '../clients/askNodes.js';
 import { holds, talosAddress } from '../clients/kubernetesObjects.js';
 import { isUuidOf, otherMachineAt } from '../clients/ownMachine.js';
 import { readNicAddresses } from '../clients/proxmox/guestAgent.js';
-import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
+import { isHostOnline } from '../clients/proxmox/inventory.js';
 import { optionParts } from '../clients/proxmox/options.js';
 import { guestPath, readPath as readProxmox, readConfig, readTasks } from '../clients/proxmox/reads.js';
 import { storageOfVolume } from '../clients/proxmox/volumes.js';
@@ -25,6 +25,7 @@ import {
   kubernetesNodeOf,
   type VmFacts,
   listedMembers,
+  isReady,
 } from './facts.js';
 import { isUnreachableVm } from './sharedOutage.js';
 import { findUnavailableVolume } from './unavailableVolume.js';
@@ -189,7 +190,7 @@ const RESETS: Record<string, VmFacts['wasReset']> = { qmrestore: 'restore', qmro
 /** Undefined if no host that answers has a VM with its id. */
 async function readVm({ proxmox }: Clients, facts: DiagnosisFacts, member: Member): Promise<Read<VmFacts> | undefined> {
   const [guest, site] = [guestOf(facts, member), valueOf(facts.proxmox)];
-  if (!site || !guest || guest.container || !isOnline(site, guest.host)) return undefined;
+  if (!site || !guest || guest.container || !isHostOnline(site, guest.host)) return undefined;
   const place = { host: guest.host, vmId: guest.vmid };
   const resetSince = async (since: string): Promise<VmFacts['wasReset']> => {
     const done = await readTasks(proxmox.writer, place, 50).catch(() => []);
@@ -209,25 +210,16 @@ async function readVm({ proxmox }: Clients, facts: DiagnosisFacts, member: Membe
   });
 }
 
-function isOnline(site: ProxmoxSite | undefined, host: string): boolean {
-  return site?.hosts.some(({ name, online }) => name === host && online) === true;
-}
-
 /** A request to a machine that is off takes until its timeout, and another machine may have its address. */
 function mayRun(facts: DiagnosisFacts, { member, vm, installed, reportedAddress }: NodeFacts): boolean {
   const site = valueOf(facts.proxmox);
   if ((member.isOut && (installed ?? reportedAddress) === undefined) || member.isGone || member.address === '')
     return false;
   if (!site || !member.vm) return true;
-  if (isOnline(site, guestOf(facts, member)?.host ?? member.vm.host))
+  if (isHostOnline(site, guestOf(facts, member)?.host ?? member.vm.host))
     return guestOf(facts, member)?.running === true && !isPaused(valueOf(vm));
   // Only Proxmox may have lost the host.
   return isReady(facts, member);
-}
-
-function isReady(facts: DiagnosisFacts, member: Member): boolean {
-  const node = kubernetesNodeOf(facts, member);
-  return node !== undefined && holds(node, 'Ready');
 }
 
 async function readControlPlane({ talos, apiServers }: Clients, facts: DiagnosisFacts, node: NodeFacts): Promise<void> {

@@ -1,11 +1,10 @@
-import { holds } from '../clients/kubernetesObjects.js';
 import type { WayOut } from '../runtime/findings/finding.js';
 import { valueOf } from '../runtime/read.js';
 import { DEAD_MACHINE } from '../runtime/findings/runbooks.js';
 import { person } from '../runtime/findings/ways.js';
 import { named } from '../runtime/words.js';
 import type { RowDetails } from './cause.js';
-import { awaitsControlPlane, type DiagnosisFacts, guestOf, type NodeFacts, kubernetesNodeOf } from './facts.js';
+import { awaitsControlPlane, type DiagnosisFacts, guestOf, type NodeFacts, isReady } from './facts.js';
 import { orReserving } from './otherAddress.js';
 
 /* Several machines rarely break at once. If their host or their network is the cause, a new VM there would not respond either. */
@@ -33,13 +32,8 @@ export function isUnreachableVm(facts: DiagnosisFacts, node: NodeFacts): boolean
   const { member, machine, reportedAddress, installed } = node;
   const reason = installed ?? reportedAddress ?? valueOf(node.vm)?.unavailableStorage;
   const isUnexplained =
-    !member.isOut && reason === undefined && !isReady(facts, node) && !awaitsControlPlane(facts, node);
+    !member.isOut && reason === undefined && !isReady(facts, member) && !awaitsControlPlane(facts, node);
   return machine?.machine === 'silent' && isUnexplained && guestOf(facts, member)?.running === true;
-}
-
-function isReady(facts: DiagnosisFacts, { member }: NodeFacts): boolean {
-  const listed = kubernetesNodeOf(facts, member);
-  return listed !== undefined && holds(listed, 'Ready');
 }
 
 function connectionOf(facts: DiagnosisFacts, { member, vm }: NodeFacts): Connection {
@@ -47,7 +41,7 @@ function connectionOf(facts: DiagnosisFacts, { member, vm }: NodeFacts): Connect
 }
 
 function responds(facts: DiagnosisFacts, node: NodeFacts): boolean {
-  return isReady(facts, node) || (node.machine !== undefined && node.machine.machine !== 'silent');
+  return isReady(facts, node.member) || (node.machine !== undefined && node.machine.machine !== 'silent');
 }
 
 /** A migration keeps the name of the bridge, but the other host may lack its VLAN. Undefined if another node responds there. */

@@ -52,7 +52,7 @@ export async function waitForBootServices(step: Step): Promise<void> {
   // If the drain of another node of the batch moves the pod, that drain waits for it.
   const runs = (pod: Pod): boolean => {
     const on = pod.spec?.nodeName ?? '';
-    return isServing(pod) && (!away.includes(on) || (on !== node.name && judgePod(pod, settings).kind === 'evict'));
+    return isServing(pod) && (!away.includes(on) || (on !== node.name && judgePod(pod, settings) === 'evict'));
   };
   let missing: BootNeed[] = [];
   const look = async (): Promise<PollResult<void>> => {

@@ -3,9 +3,8 @@ import { hasEnded, isServing, isTerminating } from '../clients/podLife.js';
 import { namespaceOf } from '../scheduler/scene.js';
 import { workloadOf } from '../workloads/objects.js';
 import { isOnItsWay, mayBePaced, type PacingObjects } from '../workloads/lastReplicas.js';
-import { FEWEST_MEMBERS, membersOf } from '../workloads/members.js';
 import { whyPodIsNotReady } from '../workloads/podState.js';
-import { podId } from '../workloads/replicas.js';
+import { FEWEST_MEMBERS, membersOf, podId } from '../workloads/replicas.js';
 
 /** Evicts the members of a StatefulSet without a budget one by one, each after the last one is Ready on another node. */
 export class MemberOrder {

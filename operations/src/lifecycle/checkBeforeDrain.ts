@@ -1,8 +1,8 @@
 import { once } from 'es-toolkit/function/once';
-import { waitForFlux } from '../checks/fluxBeforeDrain.js';
-import { healthBeforeDrain, keepBaseline } from '../checks/healthBeforeDrain.js';
+import { waitForFlux, healthBeforeDrain, keepBaseline } from '../checks/healthBeforeDrain.js';
 import { recordNamePaths } from '../checks/outsideNames.js';
 import { ownChecksBefore } from '../checks/own/steps.js';
+import { checkContextOf } from '../checks/runner.js';
 import { type HeldLease, recordProgress } from '../lease/rolloutLease.js';
 import { recordManualMetadata } from '../node/recreatedNode.js';
 import { recordServed } from '../node/servedRecords.js';
@@ -18,7 +18,7 @@ import { ClusterView } from '../cluster/view.js';
  * @throws PreconditionFailed.
  */
 export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<void> {
-  const { session, settings, inputs, ctx } = step;
+  const { ctx } = step;
   // First, because these may take long: everything else must be true right before the drain.
   if (lease.wasInService) await recordNamePaths(step);
   if (!ctx.keepsRunning) await waitForVmLock(step);
@@ -31,9 +31,7 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
     lease,
     hasVm: await plannedVm(step),
     view,
-    health: once(() =>
-      healthBeforeDrain({ session, settings, access: inputs.access, clock: ctx.clock }, view, failedFlux),
-    ),
+    health: once(() => healthBeforeDrain(checkContextOf(step), view, failedFlux)),
   };
   for (const rule of NODE_RULES) if (rule.beforeNode(leaving)) await rule.refuse(step, leaving);
 

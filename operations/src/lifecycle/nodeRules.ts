@@ -17,8 +17,7 @@ import type { Step } from '../step/step.js';
 import { checkDataDisk } from '../storageSteps/dataDisks.js';
 import { stepKeepsDisk } from '../storageSteps/stepFate.js';
 import { refuseOtherMachine, refuseProtectedVm } from '../vm/plannedVm.js';
-import { checkCluster } from './checkCluster.js';
-import { refuseCopiesOnOneHost } from './oneHost.js';
+import { checkCluster, refuseCopiesOnOneHost } from './checkCluster.js';
 import { refuseImpossibleVm, refuseUnstartableVm } from './possibleVm.js';
 import type { ClusterView } from '../cluster/view.js';
 

@@ -17,7 +17,7 @@ import { stepKeepsDisk, userOf } from '../storageSteps/stepFate.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { refuseAbsentDevices } from '../preflight/rules/proxmox/hostDevices.js';
 import type { NodeChange } from '../preflight/request.js';
-import { requestFor } from '../preflight/rule.js';
+import { ask } from '../preflight/rule.js';
 import { PROXMOX_RULES } from '../preflight/rules/rules.js';
 import { templateDiskFindings } from '../preflight/rules/proxmox/template.js';
 
@@ -36,12 +36,9 @@ export async function refuseImpossibleVm(step: Step): Promise<boolean> {
   const { name, host } = ctx.successor ?? step.node;
   const request = { changes: [nextVm(step, ctx.needs)], prepare: [], settings: step.settings };
   const storages = await withFreeSpace(step, site, host, ctx.needs.storages[0]);
-  const findings = PROXMOX_RULES.flatMap((rule) => {
-    const asked = requestFor(rule, request);
-    return asked ? rule.find(asked, { site: { ...site, storages }, unfinished: [] }) : [];
-  });
+  const results = ask(PROXMOX_RULES, request, { site: { ...site, storages }, unfinished: [] });
   refuseBlockers(
-    findings.filter(({ code }) => code !== 'template-locked'),
+    results.flatMap(({ findings }) => findings).filter(({ code }) => code !== 'template-locked'),
     { next: 'retry' },
   );
   refuseBlockers(await templateDiskFindings(session.proxmox.writer, name, { vmId: templateVmId, host }), {

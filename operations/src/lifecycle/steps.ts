@@ -1,7 +1,7 @@
 import { KubernetesUnreachable } from '../clients/kubernetes.js';
 import type { Session } from '../clients/session.js';
 import { afterChange } from '../checks/workloads.js';
-import { CHECKS, type HealthReport, ownFaults, healthText, passedText } from '../checks/runner.js';
+import { CHECKS, type HealthReport, ownFaults, healthText, passedText, checkContextOf } from '../checks/runner.js';
 import { awaitLastingHealth } from '../checks/watch.js';
 import { rejoinLinstor, undoEvacuation } from '../storageSteps/linstor/join.js';
 import { cordonedByUs } from '../cluster/nodes.js';
@@ -376,12 +376,11 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   await renewDisks(step);
   const copied = await waitUntilComplete(step);
   await restoreSettings(step);
-  const { session, settings, ctx } = step;
-  const { access } = step.inputs;
+  const { settings, ctx } = step;
   const { before: baseline, namePaths } = (await ownRecord(step)) ?? {};
   const probe = probeAfterChange(step, namePaths);
   const away = await absentNodes(step);
-  const context = { session, settings, access, clock: ctx.clock, probe, away, excused: await excusedNodes(step) };
+  const context = { ...checkContextOf(step), probe, away, excused: await excusedNodes(step) };
   const checks = afterChange(CHECKS, await expectedBack(step));
   const { watch = { seconds: runContext(step.deps.env).watch ?? 0 }, signal } = ctx;
   const options = { checks, signal, report: step.report, baseline, node: step.node.name, watch };

@@ -12,6 +12,9 @@ export type SettingsAction = (typeof OF_SETTINGS)[number];
 export type NodeAction =
   'replace' | 'roll back' | 'finish' | 'upgrade' | 'kubernetes' | 'add' | 'remove' | SettingsAction;
 
+/** Kubernetes is upgraded in two parts, as `talosctl upgrade-k8s` does it: all API servers first, then the kubelets. */
+export type KubernetesPart = 'control plane' | 'kubelet';
+
 export interface WithAction {
   action: NodeAction;
 }

@@ -15,7 +15,7 @@ import { movedReplicas, storageOfNode, systemsOf, type NodeStorage } from './rul
 import { predictDrain } from './rules/pods/pods.js';
 import type { PreflightRequest } from './request.js';
 import { rescueFacts } from './rescues.js';
-import { requestFor, type PreflightRule, type RuleResult } from './rule.js';
+import { type RuleResult, ask } from './rule.js';
 import { CLUSTER_RULES, type ClusterInput, PROXMOX_RULES } from './rules/rules.js';
 import { listsOf, type NoCluster, takeClusterSnapshot, withGoneMachines, type ClusterSnapshot } from './snapshot.js';
 import { decideFindings, type StateFacts } from './stages.js';
@@ -77,17 +77,6 @@ export function findProblems(
       ? Object.fromEntries(leaving.map((change) => [change.name, storageOfNode(change, snapshot)]))
       : {},
   };
-}
-
-function ask<Input>(
-  rules: PreflightRule<(request: PreflightRequest, input: Input) => Finding[]>[],
-  request: PreflightRequest,
-  input: Input,
-): RuleResult[] {
-  return rules.flatMap((rule) => {
-    const own = requestFor(rule, request);
-    return own ? { rule, findings: rule.find(own, input) } : [];
-  });
 }
 
 function clusterInput(

@@ -1,17 +1,22 @@
 import type { EtcdView } from '../cluster/etcdView.js';
 import type { HealthReport } from '../checks/runner.js';
 import type { Node } from '../clients/kubernetesObjects.js';
+import { CORDONED_BY, cordonedByUs } from '../cluster/nodes.js';
 import type { Diagnosed } from '../diagnosis/cause.js';
 import { causeFindings, excusedIn, type Intent as GateIntent } from '../diagnosis/gates.js';
+import { proxOps } from '../runtime/findings/remedy.js';
+import { aboutNode } from '../runtime/findings/subject.js';
+import { person } from '../runtime/findings/ways.js';
 import type { Runner } from './rules/etcd/etcdSpare.js';
 import type { Settings } from '../runtime/contract/contract.js';
 import type { StorageSystem } from '../storage/backend.js';
 import { memberFindings, quorumFindings } from './rules/etcd/etcd.js';
-import { distinctFindings, type Finding } from '../runtime/findings/finding.js';
+import { distinctFindings, type Finding, findingsAbout, type FindingOrList } from '../runtime/findings/finding.js';
 import { healthFindings } from '../checks/healthBeforeDrain.js';
 import { gatedAction } from './causes.js';
-import { cordonFindings } from './rules/cluster/cordons.js';
 import type { ChangeForRules } from './request.js';
+
+const { blocker, warning } = findingsAbout('node');
 
 /** The cluster as it is now. A plan leaves out what it could not read, and reports that as a blocker. */
 export interface PreconditionFacts {
@@ -75,4 +80,33 @@ function forGates({ nodes = [] }: PreconditionFacts, { changes, settings, away =
     isOut: !hasNode(change.name),
   }));
   return { command: 'roll', changes: gated, settings, away };
+}
+
+/** A cordoned node blocks the drain of the others. */
+function cordonFindings(node: Node, changes: ChangeForRules[]): FindingOrList {
+  const isCordoned = node.spec?.unschedulable === true;
+  const { name } = node.metadata;
+  const about = aboutNode(name);
+  if (cordonedByUs(node))
+    return ((changes[0]?.name ?? name) !== name ? blocker : warning)('cordon-left-over', {
+      ...about,
+      message: `No other node is drained while ${name} is still ${isCordoned ? 'cordoned' : 'marked as cordoned'} by an earlier run of prox-ops.`,
+      next: person(
+        changes[0]?.name === name && isCordoned
+          ? 'This rollout continues with that node.'
+          : isCordoned
+            ? `Return it to service first: ${proxOps(`abort ${name}`)}`
+            : `It was uncordoned manually. If ${proxOps(`abort ${name}`)} has nothing to do: kubectl annotate node ${name} ${CORDONED_BY}-`,
+      ),
+    });
+  if (!isCordoned) return [];
+  // A node that a person cordoned may be unreliable. It stays cordoned after its replacement, and blocks the others.
+  return (changes.some((change) => change.name !== name && change.action !== 'add') ? blocker : warning)(
+    'cordoned-by-others',
+    {
+      ...about,
+      message: `No other node is drained while ${name} is cordoned. prox-ops did not cordon it, and does not uncordon it.`,
+      next: person(`When it may run pods again: kubectl uncordon ${name}`),
+    },
+  );
 }

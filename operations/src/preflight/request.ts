@@ -1,7 +1,6 @@
 import type { Command, ChangeRequirement } from '../diagnosis/gates.js';
 import type { NodeTarget, Settings } from '../runtime/contract/contract.js';
-import type { WithAction } from './action.js';
-import type { KubernetesPart } from '../cluster/kubernetesParts.js';
+import type { WithAction, KubernetesPart } from './action.js';
 import type { PlannedDisk } from '../runtime/contract/diskTerms.js';
 
 /** The planned change of one node. */
@@ -93,8 +92,6 @@ export interface PreflightRequest {
   vmIds?: Record<string, number>;
   prepare: PreparedTemplate[];
   settings: Settings;
-  /** Extra arguments of every kubelet, by name. */
-  kubeletArgs?: Record<string, string>;
   /** Namespace and label selector of the LINSTOR controller. */
   linstorController?: { namespace: string; selector: string };
 }

@@ -40,3 +40,14 @@ export function requestFor(
   const changes = request.changes.filter(concerns);
   return changes.length > 0 ? { ...request, changes } : undefined;
 }
+
+export function ask<Input>(
+  rules: PreflightRule<(request: PreflightRequest, input: Input) => Finding[]>[],
+  request: PreflightRequest,
+  input: Input,
+): RuleResult[] {
+  return rules.flatMap((rule) => {
+    const own = requestFor(rule, request);
+    return own ? { rule, findings: rule.find(own, input) } : [];
+  });
+}

@@ -4,16 +4,17 @@ import type { EtcdView } from '../cluster/etcdView.js';
 import { readView, type LinstorView } from '../storage/linstor/placement.js';
 import type { HealthReport } from '../checks/runner.js';
 import { readLeaseRecord, type RolloutLease } from '../lease/leaseRecord.js';
-import type {
-  StorageClass,
-  CsiNode,
-  Budget,
-  Node,
-  KubeObject,
-  VolumeAttachment,
+import {
+  type StorageClass,
+  type CsiNode,
+  type Budget,
+  type Node,
+  type KubeObject,
+  type VolumeAttachment,
+  holds,
+  talosAddress,
 } from '../clients/kubernetesObjects.js';
 import { fewAtOnce } from '../clients/askNodes.js';
-import { holds, talosAddress } from '../clients/kubernetesObjects.js';
 import { listIfAllowed } from '../clients/listIfAllowed.js';
 import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import { readExposed, type ExposingObjects } from '../clients/services.js';
@@ -51,6 +52,15 @@ export interface KubernetesState extends SceneObjects {
   lease?: RolloutLease;
 }
 
+interface NodeDisks {
+  /** What would outlive its VM. */
+  places: KeptPlaces;
+  /** Those that its machine reports. */
+  volumes: TalosVolume[];
+  /** Its machine has not answered, so its directories count as lost with its VM. */
+  isUnread?: true;
+}
+
 /** The state of all systems. It is read once for all nodes, so a plan of many nodes is not slower. */
 export interface ClusterSnapshot {
   /** Milliseconds since the epoch. */
@@ -62,10 +72,8 @@ export interface ClusterSnapshot {
   proxmox: Read<ProxmoxSite>;
   /** Absent: the cluster has no LINSTOR, or its guard is disabled. */
   linstor?: Read<LinstorView>;
-  /** Directories on the nodes' data disks, by node. Only for machines that answer. */
-  dataDisks: Record<string, string[]>;
-  /** What would outlive each node's VM, and the volumes that its machine reports. */
-  disks?: Record<string, { places: KeptPlaces; volumes: TalosVolume[] }>;
+  /** By node. Absent if Kubernetes does not answer. */
+  disks?: Record<string, NodeDisks>;
   /** The volumes that each node could not open again. Only for machines that answer. */
   atBoot?: Record<string, BootProblem[]>;
   /** Result of the health checks that run before each replacement; absent if they did not run. */
@@ -116,30 +124,26 @@ export async function takeClusterSnapshot(
     apiServers,
     proxmox,
     ...(storage && { linstor: storage }),
-    dataDisks: {},
-    ...disks,
+    ...(disks && { disks }),
   };
 }
 
-/** A machine that does not answer is left out of `dataDisks`: then its directories count as lost with its VM. */
 async function readDataDisks(
   talos: Session['talos'],
   { nodes, storage }: KubernetesState,
   settings: Pick<Settings, 'rawVolumeOnSystemDisk'>,
-): Promise<Pick<ClusterSnapshot, 'dataDisks' | 'disks'>> {
-  const found = { dataDisks: {} as ClusterSnapshot['dataDisks'], disks: {} as NonNullable<ClusterSnapshot['disks']> };
+): Promise<Record<string, NodeDisks>> {
+  const found: Record<string, NodeDisks> = {};
   const ask = async (node: Node): Promise<void> => {
     const { name } = node.metadata;
-    found.disks[name] = { places: unconfirmedPlaces(settings), volumes: [] };
+    found[name] = { places: unconfirmedPlaces(settings), volumes: [], isUnread: true };
     const copies = storage.systems.flatMap((system) => [...system.copies(name), ...system.lastCopies(name, [])]);
     const address = talosAddress(node);
     // A dead machine would cost a timeout.
     if (address === undefined || (copies.length === 0 && !holds(node, 'Ready'))) return;
     const usesDevices = copies.some(({ place }) => place === 'device');
     const [volumes, loops] = await Promise.all([talos.volumes(address), usesDevices ? talos.loopPools(address) : []]);
-    const places = keptPlaces(volumes, loops);
-    found.disks[name] = { places, volumes };
-    found.dataDisks[name] = places.paths;
+    found[name] = { places: keptPlaces(volumes, loops), volumes };
   };
   await fewAtOnce(nodes, (node) => withRetry(() => ask(node)).catch(() => undefined));
   return found;
@@ -147,13 +151,9 @@ async function readDataDisks(
 
 /** The snapshot with what counts as kept on the nodes whose VM is gone. */
 export function withGoneMachines(snapshot: ClusterSnapshot, settings: Settings): ClusterSnapshot {
-  const gone = (settings.goneNodes ?? []).map((name) => [name, unconfirmedPlaces(settings, name)] as const);
-  if (gone.length === 0) return snapshot;
-  return {
-    ...snapshot,
-    dataDisks: { ...snapshot.dataDisks, ...Object.fromEntries(gone.map(([name, { paths }]) => [name, paths])) },
-    disks: { ...snapshot.disks, ...Object.fromEntries(gone.map(([name, places]) => [name, { places, volumes: [] }])) },
-  };
+  const disks = { ...snapshot.disks };
+  for (const name of settings.goneNodes ?? []) disks[name] = { places: unconfirmedPlaces(settings, name), volumes: [] };
+  return { ...snapshot, disks };
 }
 
 /** Reads the machine configurations, which have the cluster's secrets. A machine that is left out is asked again by its step. */

@@ -40,15 +40,19 @@ export function hostsOfQuorum(voters: readonly string[], hosts: NodeHosts): stri
 /** The places of a node that are on its data disks. */
 export type DataDiskPlaces = (node: string) => KeptPlaces;
 
+export function nodesWithCopies({ copies }: VolumeCopies): string[] {
+  return [...new Set(copies.map(({ node }) => node))];
+}
+
 /** The failure domain of each node's copy. A copy on a shared storage has a separate one. */
-export function domainsOfCopies({ copies }: VolumeCopies, hosts: NodeHosts, places: DataDiskPlaces): string[] {
+export function domainsOfCopies(volume: VolumeCopies, hosts: NodeHosts, places: DataDiskPlaces): string[] {
   const isShared = (node: string, place: DataLocation): boolean => {
     const { sharedDisks = [] } = hosts.get(node) ?? {};
     if (place === 'unknown') return sharedDisks.includes('system') && sharedDisks.includes('data');
     return sharedDisks.includes(isOnDataDisk(place, places(node)) ? 'data' : 'system');
   };
-  return [...new Set(copies.map(({ node }) => node))].map((node) =>
-    copies.some((copy) => copy.node === node && isShared(node, copy.place))
+  return nodesWithCopies(volume).map((node) =>
+    volume.copies.some((copy) => copy.node === node && isShared(node, copy.place))
       ? `the shared disk of ${node}`
       : failureDomain(hosts, node),
   );

@@ -1,7 +1,7 @@
 import type { Volume } from '../clients/kubernetesObjects.js';
 import { BACK_UP, type StorageBackend } from './backend.js';
-import { isKnownDriver } from './drivers.js';
 import { admittedNodes, volumeHasData, identityOf } from '../workloads/objects.js';
+import { isKnownDriver } from './parts.js';
 
 /**
  * Volumes of a CSI driver that prox-ops does not know. They may belong to a distributed storage system, with the last

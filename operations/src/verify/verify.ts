@@ -1,18 +1,22 @@
+import { dnsCheck } from '../checks/dns.js';
+import { fluxCheck } from '../checks/flux.js';
+import { gpuCheck } from '../checks/gpu.js';
+import { longhornCheck } from '../checks/longhorn.js';
+import { podsCheck } from '../checks/pods.js';
+import { storageCheck } from '../checks/storage.js';
 import type { Check, CheckRound } from '../cluster/check.js';
 import { etcdCheck } from '../cluster/etcdCheck.js';
 import { kubernetesNodesCheck } from '../cluster/nodes.js';
-import { CHECKS, type HealthReport, runChecks } from '../checks/runner.js';
+import { type HealthReport, runChecks } from '../checks/runner.js';
 import { userVolumesCheck } from '../checks/userVolumes.js';
 import { certificatesCheck } from './certificates.js';
-import { clocksCheck } from './clocks.js';
 import { diskBackupsCheck } from './diskBackups.js';
 import { etcdSnapshotsCheck } from './etcdSnapshots.js';
 import type { ExpectedCluster } from './expected.js';
 import { ingressCheck } from './ingress.js';
-import { type MachineReader, Machines } from './machines.js';
+import { clocksCheck, type MachineReader, linksCheck, multusCheck } from './machines.js';
 import { manifestsCheck } from './manifests.js';
 import { membersCheck } from './members.js';
-import { linksCheck, multusCheck } from './network.js';
 import { claimsCheck, replicasCheck, volsyncCheck, volumeSnapshotsCheck } from './volumes.js';
 
 /** The checks that compare the nodes with the stack file. The driver has that comparison. */
@@ -23,8 +27,6 @@ const TIMEOUT = 180;
 
 /** All checks for a rebuilt cluster, including the health checks that only read. */
 export function clusterChecks(expected: ExpectedCluster, talos: MachineReader, compared: ComparedChecks): Check[] {
-  const machines = new Machines(talos, expected.nodes);
-  const health = (id: string): Check[] => CHECKS.filter((check) => check.id === id);
   return [
     compared.versions,
     compared.images,
@@ -32,25 +34,25 @@ export function clusterChecks(expected: ExpectedCluster, talos: MachineReader, c
     membersCheck(expected, talos),
     kubernetesNodesCheck,
     etcdCheck,
-    linksCheck(expected, machines),
+    linksCheck(expected, talos),
     compared.vlans,
-    multusCheck(expected, machines),
+    multusCheck(expected, talos),
     userVolumesCheck,
-    ...health('storage'),
-    ...health('longhorn'),
+    storageCheck,
+    longhornCheck,
     replicasCheck,
     claimsCheck,
     volsyncCheck,
     volumeSnapshotsCheck,
     etcdSnapshotsCheck(expected),
     diskBackupsCheck(expected),
-    ...health('flux'),
-    ...health('pods'),
-    ...health('gpu'),
-    ...health('dns'),
+    fluxCheck,
+    podsCheck,
+    gpuCheck,
+    dnsCheck,
     ingressCheck,
     certificatesCheck(expected),
-    clocksCheck(expected, machines),
+    clocksCheck(expected, talos),
   ];
 }
 

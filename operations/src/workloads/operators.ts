@@ -9,8 +9,10 @@ export type Owners = Record<string, string>;
 /** The kinds of these groups are Kubernetes' own, or are read by `readControllers`. */
 const KNOWN_GROUP = /^(v1$|(apps|batch|argoproj\.io|postgresql\.cnpg\.io)\/)/;
 
-interface Discovery {
-  resources?: { name: string; kind: string; namespaced: boolean }[];
+interface ApiResource {
+  name: string;
+  kind: string;
+  namespaced: boolean;
 }
 
 export function ownersOf(pods: readonly Pod[]): Owners {
@@ -40,11 +42,21 @@ export async function readWantedPods(kubernetes: Kubernetes, owners: Owners): Pr
 
 async function wantedBy(kubernetes: Kubernetes, workload: string, apiVersion: string): Promise<number> {
   const [namespace, name] = subjectOf(workload).split('/');
-  const { resources = [] } = ((await kubernetes.readAny(`/apis/${apiVersion}`)) ?? {}) as Discovery;
-  const resource = resources.find((one) => workload.startsWith(`${one.kind} `) && !one.name.includes('/'));
+  const [kind = ''] = workload.split(' ');
+  const resource = await resourceOfKind(kubernetes, `/apis/${apiVersion}`, kind);
   if (!resource) return Infinity;
   const path = `/apis/${apiVersion}${resource.namespaced ? `/namespaces/${namespace}` : ''}/${resource.name}/${name}`;
   const owner = (await kubernetes.readAny(path)) as KubeObject<{ replicas?: unknown }> | undefined;
   if (!owner || owner.metadata.deletionTimestamp !== undefined) return 0;
   return typeof owner.spec?.replicas === 'number' ? owner.spec.replicas : Infinity;
+}
+
+/** Undefined if the cluster lacks the kind. @param api like `/apis/apps/v1`. */
+export async function resourceOfKind(
+  kubernetes: Kubernetes,
+  api: string,
+  kind: string,
+): Promise<ApiResource | undefined> {
+  const { resources = [] } = ((await kubernetes.readAny(api)) ?? {}) as { resources?: ApiResource[] };
+  return resources.find((one) => one.kind === kind && !one.name.includes('/'));
 }

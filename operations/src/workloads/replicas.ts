@@ -1,5 +1,6 @@
 import { groupBy } from 'es-toolkit/array/groupBy';
 import type { VolumeClaim, Pod } from '../clients/kubernetesObjects.js';
+import { isLiving } from '../clients/podLife.js';
 import { lookupBy } from '../runtime/lookup.js';
 import { namespaceOf, withName } from '../scheduler/scene.js';
 import { podController, workloadOf } from './objects.js';
@@ -47,4 +48,12 @@ export function boundClaims(pod: Pod, claims: readonly VolumeClaim[]): VolumeCla
 /** Identifies a pod, also if its successor has the same name. */
 export function podId(pod: Pod): string {
   return pod.metadata.uid ?? `${namespaceOf(pod)}/${pod.metadata.name}`;
+}
+
+/** With fewer members, a StatefulSet has no majority without any one of them. */
+export const FEWEST_MEMBERS = 3;
+
+/** The living pods of each StatefulSet. Kubernetes does not know whether they need a quorum, so we assume it. */
+export function membersOf(pods: readonly Pod[]): Map<string, Pod[]> {
+  return byWorkload(pods.filter((pod) => isLiving(pod) && podController(pod)?.kind === 'StatefulSet'));
 }

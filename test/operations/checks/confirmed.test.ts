@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { confirmedChecks } from '../../../operations/src/checks/confirmed';
 import { type Check, verdict } from '../../../operations/src/cluster/check';
+import { confirmedChecks } from '../../../operations/src/methods/settings/clusterChecks';
 import { World } from '../support/world';
 import { contextOf, resultText } from './context';
 

@@ -317,9 +317,7 @@ describe('network check: a Job on one node', () => {
 
     it('does not hinder a drain', () => {
       for (const phase of ['Running', 'Succeeded', 'Failed'])
-        assert.deepEqual(judgePod(pod(phase), { evictUnmanagedPods: false }), {
-          kind: 'evict',
-        });
+        assert.deepEqual(judgePod(pod(phase), { evictUnmanagedPods: false }), 'evict');
     });
   });
 });

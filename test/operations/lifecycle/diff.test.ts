@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
 import { UpdateMemory } from '../../../operations/src/lifecycle/updateMemory';
-import { announceReplacement } from '../../../operations/src/step/planRefusal';
-import { diffStep as diffBracket, diffIdentity, UNKNOWN } from '../../../operations/src/lifecycle/diff';
+import {
+  announceReplacement,
+  diffStep as diffBracket,
+  diffIdentity,
+  UNKNOWN,
+} from '../../../operations/src/lifecycle/diff';
 import { runEnvironment } from '../../../operations/src/runtime/contract/runContext';
-import { type LifecycleStep, type LifecycleInputs } from '../../../operations/src/runtime/contract/contract';
+import type { LifecycleStep, LifecycleInputs } from '../../../operations/src/runtime/contract/contract';
 import { World } from '../support/world';
 
 describe('the diff of a lifecycle resource', () => {

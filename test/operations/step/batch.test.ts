@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
+import { announceReplacement } from '../../../operations/src/lifecycle/diff';
 import { join } from '../../../operations/src/lifecycle/steps';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { runEnvironment } from '../../../operations/src/runtime/contract/runContext';
-import { type LifecycleStep } from '../../../operations/src/runtime/contract/contract';
+import type { LifecycleStep } from '../../../operations/src/runtime/contract/contract';
 import { NodeSteps } from '../../../operations/src/lifecycle/nodeSteps';
 import { driverSteps } from '../../../operations/src/runtime/contract/table';
 import { abortInPlace } from '../support/inPlace';
 import { decideLease, type LeaseRequest } from '../../../operations/src/lease/leaseDecision';
 import { fromLease, toLease, type NodeInProgress, type RolloutLease } from '../../../operations/src/lease/leaseRecord';
-import { announceReplacement } from '../../../operations/src/step/planRefusal';
 import { expectStepError } from '../support/expectStepError';
 import { World, type Run } from '../support/world';
 

@@ -5,6 +5,7 @@ import type { Kubernetes } from '../../clients/kubernetes.js';
 import { namespacedName, type KubeObject } from '../../clients/kubernetesObjects.js';
 import { selects } from '../../scheduler/selectors.js';
 import type { OwnCheck } from '../../runtime/contract/ownCheckDefinition.js';
+import { resourceOfKind } from '../../workloads/operators.js';
 import { runCheckCommand } from './command.js';
 import { compileExpression } from './expression.js';
 
@@ -28,16 +29,11 @@ export function ownChecks(
   });
 }
 
-interface Discovery {
-  resources?: { name: string; kind: string; namespaced: boolean }[];
-}
-
 /** Passes if the expression is true for every selected object. A name or a label selector must select at least one. */
 async function checkObjects(kubernetes: Kubernetes, check: OwnCheck, expected: string): Promise<CheckResult> {
   const { apiVersion = '', kind = '', namespace, name, labelSelector, expr = '' } = check;
   const api = `${apiVersion.includes('/') ? '/apis' : '/api'}/${apiVersion}`;
-  const { resources = [] } = ((await kubernetes.readAny(api)) ?? {}) as Discovery;
-  const resource = resources.find((one) => one.kind === kind && !one.name.includes('/'));
+  const resource = await resourceOfKind(kubernetes, api, kind);
   const scope = resource?.namespaced === true && namespace !== undefined ? `/namespaces/${namespace}` : '';
   const list =
     resource && ((await kubernetes.readAny(`${api}${scope}/${resource.name}`)) as { items?: KubeObject[] } | undefined);

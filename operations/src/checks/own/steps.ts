@@ -1,7 +1,7 @@
 import { isBroken } from '../../cluster/nodes.js';
 import { timeoutOf } from '../../runtime/contract/ownCheckDefinition.js';
 import { ownChecks } from './ownChecks.js';
-import { runChecks, passedText } from '../runner.js';
+import { runChecks, passedText, checkContextOf } from '../runner.js';
 import { listed, PreconditionFailed, mismatchText } from '../../runtime/errors.js';
 import type { PollResult } from '../../runtime/time/waiting.js';
 import { waitFor, type Step } from '../../step/step.js';
@@ -34,14 +34,14 @@ async function areDue(step: Step): Promise<boolean> {
 
 /** All must pass in the same round. A timeout counts the time in which its check has failed. */
 async function waitForOwnChecks(step: Step): Promise<void> {
-  const { session, settings, inputs, node, deps } = step;
+  const { settings, node, deps } = step;
   const { clock } = step.ctx;
   const checks = ownChecks(settings, { env: deps.env, node: node.name });
   const timeouts = (settings.checks ?? []).map(timeoutOf);
   const failedFor: number[] = [];
   let lastRound = clock.elapsed();
   const look = async (): Promise<PollResult<string>> => {
-    const report = await runChecks({ session, settings, clock, access: inputs.access }, checks);
+    const report = await runChecks(checkContextOf(step), checks);
     const seconds = (clock.elapsed() - lastRound) / 1000;
     lastRound = clock.elapsed();
     const left = report.checks.flatMap(({ id, describe, result }, index) => {

@@ -232,3 +232,7 @@ function storageOf(row: ResourceRow): SiteStorage {
     ...(maxdisk !== undefined && disk !== undefined && { free: maxdisk - disk }),
   };
 }
+
+export function isHostOnline({ hosts }: ProxmoxSite, host: string | undefined): boolean {
+  return hosts.some(({ name, online }) => name === host && online);
+}

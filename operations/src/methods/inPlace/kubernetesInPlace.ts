@@ -1,5 +1,6 @@
 import { saveAndHandOver, saveIfEtcdAnswers } from '../../etcd/beforeChange.js';
 import { awaitApiServer } from '../../node/apiServer.js';
+import type { KubernetesPart } from '../../preflight/action.js';
 import { kubeletRuns, staticPodsRun } from './kubernetesRuns.js';
 import { readEtcd } from '../../cluster/etcdView.js';
 import type { LifecycleInputs } from '../../runtime/contract/contract.js';
@@ -7,7 +8,6 @@ import { messageOf } from '../../runtime/errors.js';
 import { InPlace } from './inPlace.js';
 import type { InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import type { Step } from '../../step/step.js';
-import type { KubernetesPart } from '../../cluster/kubernetesParts.js';
 import { stepsFor } from '../../runtime/contract/table.js';
 
 export interface KubernetesChange {

@@ -1,4 +1,4 @@
-import { awaitHealthy, CHECKS, healthText, passedText } from '../../checks/runner.js';
+import { awaitHealthy, CHECKS, healthText, passedText, checkContextOf } from '../../checks/runner.js';
 import { workloadsCheck } from '../../checks/workloads.js';
 import { KubernetesUnreachable } from '../../clients/kubernetes.js';
 import { TalosError } from '../../clients/talos.js';
@@ -224,9 +224,10 @@ export class ClusterPower implements ChangeMethod {
     });
   }
 
-  private async expectHealthy({ session, settings, inputs, ctx }: Step): Promise<void> {
+  private async expectHealthy(step: Step): Promise<void> {
+    const { session, settings, ctx } = step;
     const { report } = this.options;
-    const context = { session, settings, access: inputs.access, clock: ctx.clock };
+    const context = checkContextOf(step);
     const record = await readShutdownRecord(session.kubernetes);
     const checks = [...CHECKS, ...(record ? [workloadsCheck([withoutAccepted(record.served, settings)])] : [])];
     const health = await awaitHealthy(context, { signal: ctx.signal, report, checks, baseline: record?.baseline });

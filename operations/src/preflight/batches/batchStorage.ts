@@ -1,10 +1,9 @@
 import type { Settings } from '../../runtime/contract/contract.js';
 import { isLossAccepted } from '../../storage/acceptance.js';
-import { apartFrom } from '../../storage/hosts.js';
-import { nodesWithCopies } from '../rules/storage/hostLoss.js';
+import { apartFrom, nodesWithCopies } from '../../storage/hosts.js';
 import { copiesStay, systemsOf } from '../rules/storage/nodeStorage.js';
 import type { NodeChange, PreflightRequest } from '../request.js';
-import { type ClusterSnapshot } from '../snapshot.js';
+import type { ClusterSnapshot } from '../snapshot.js';
 import { valueOf } from '../../runtime/read.js';
 import { listed } from '../../runtime/errors.js';
 import { planKeepsDisk } from '../rules/storage/plannedFate.js';

@@ -136,6 +136,6 @@ class BatchPlanner {
 
   private leaving(node: string, scene: Scene): LeavingPods {
     const pods = scene.podsOn(node).filter(isLiving);
-    return { node, evict: pods.filter((pod) => judgePod(pod, this.request.settings).kind === 'evict') };
+    return { node, evict: pods.filter((pod) => judgePod(pod, this.request.settings) === 'evict') };
   }
 }

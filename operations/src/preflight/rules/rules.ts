@@ -83,8 +83,8 @@ function withApi(
 }
 
 function ofVersions(kind: VersionProblem): ClusterRule['find'] {
-  return withApi(({ changes, kubeletArgs }, state, { unfinished, withOldVm, snapshot }) =>
-    versionFindings(inOrderOfRun(changes, unfinished, withOldVm, snapshot), state, kubeletArgs, unfinished).filter(
+  return withApi(({ changes }, state, { unfinished, withOldVm, snapshot }) =>
+    versionFindings(inOrderOfRun(changes, unfinished, withOldVm, snapshot), state, unfinished).filter(
       (finding) => versionProblem(finding, changes, state.nodes, unfinished) === kind,
     ),
   );

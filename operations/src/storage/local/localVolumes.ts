@@ -10,7 +10,7 @@ import {
   identityOf,
   usesVolume,
 } from '../../workloads/objects.js';
-import { isCheckedElsewhere, isLocal, isOnDevices } from '../drivers.js';
+import { isCheckedElsewhere, isLocal, isOnDevices } from '../parts.js';
 import { keepsCephData } from '../rookCeph/rookCeph.js';
 import { possibleWriters } from './writers.js';
 

@@ -4,10 +4,9 @@ import fc from 'fast-check';
 import { DEFAULT_SETTINGS } from '../../../../operations/src/runtime/contract/settings';
 import { formBatches, nextBatch } from '../../../../operations/src/preflight/batches/batches';
 import type { NodeChange, PreflightRequest } from '../../../../operations/src/preflight/request';
-import { type ClusterSnapshot as Snapshot } from '../../../../operations/src/preflight/snapshot';
+import type { ClusterSnapshot as Snapshot, KubernetesState } from '../../../../operations/src/preflight/snapshot';
 import { LinstorSystem } from '../../../../operations/src/storage/linstor/linstor';
 import { isDiskful } from '../../../../operations/src/storage/linstor/rules';
-import type { KubernetesState } from '../../../../operations/src/preflight/snapshot';
 import { diskful, POOL } from '../../support/fakeLinstor';
 import type { LinstorSnapshot } from '../../../../operations/src/clients/linstor/types';
 
@@ -100,7 +99,7 @@ class Cluster {
       etcd: { trouble: 'not asked' },
       proxmox: { trouble: 'not asked' },
       linstor: { value: view },
-      dataDisks: {},
+      disks: {},
       ...more,
     };
   }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { type ClusterAccess } from '../../../../operations/src/runtime/contract/contract';
+import { lacksGuard, refuseUnguarded } from '../../../../operations/src/lifecycle/diff';
+import type { ClusterAccess } from '../../../../operations/src/runtime/contract/contract';
 import { DEFAULT_SETTINGS, guardedPools } from '../../../../operations/src/runtime/contract/settings';
 import { type RunContext, runEnvironment } from '../../../../operations/src/runtime/contract/runContext';
-import { lacksGuard, refuseUnguarded } from '../../../../operations/src/step/planRefusal';
 import { withStepSettings } from '../../../../operations/src/step/step';
 import { World } from '../../support/world';
 

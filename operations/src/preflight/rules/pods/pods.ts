@@ -48,7 +48,7 @@ export function predictDrain(
 ): Drain {
   // A network probe ends within seconds and is not moved.
   const podsOn = (name: string): Pod[] => scene.podsOn(name).filter((pod) => isLiving(pod) && !isProbe(pod));
-  const isEvicted = (pod: Pod): boolean => judgePod(pod, settings).kind === 'evict';
+  const isEvicted = (pod: Pod): boolean => judgePod(pod, settings) === 'evict';
   const pods = podsOn(node);
   const terminating = scene.podsOn(node).filter(isTerminating).filter(isEvicted);
   const evict = pods.filter(isEvicted);
@@ -101,7 +101,7 @@ export function isRecreated(pod: Pod): boolean {
 
 function refusedPods(node: string, pods: Pod[], settings: Settings): Finding[] {
   return pods.flatMap((pod) => {
-    if (judgePod(pod, settings).kind !== 'refuse') return [];
+    if (judgePod(pod, settings) !== 'refuse') return [];
     return blocker('pod-not-evictable', {
       topic: 'pod',
       node,

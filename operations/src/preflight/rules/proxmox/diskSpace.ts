@@ -1,4 +1,10 @@
-import { canStore, type ProxmoxSite, reservesDisks, type SiteStorage } from '../../../clients/proxmox/inventory.js';
+import {
+  canStore,
+  type ProxmoxSite,
+  reservesDisks,
+  type SiteStorage,
+  isHostOnline,
+} from '../../../clients/proxmox/inventory.js';
 import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
 import { person } from '../../../runtime/findings/ways.js';
 import { gib } from '../../../storage/linstor/placement.js';
@@ -17,8 +23,7 @@ export function diskSpaceFindings(site: ProxmoxSite, changes: NodeChange[], prep
   return changes.flatMap((change, index) => {
     const [system] = change.hardware.disks;
     const storage = site.storages.find(({ name, host }) => name === system?.storage && host === change.host);
-    const isOnline = site.hosts.some(({ name, online }) => name === change.host && online);
-    if (!system || storage?.free === undefined || !isOnline) return [];
+    if (!system || storage?.free === undefined || !isHostOnline(site, change.host)) return [];
     if (isFull(storage) && !keepsVm(change) && !isUnbuilt(change)) return fullStorage(storage, change);
     const old = oldDisk(site, storage, change);
     const more = system.size * GIB - old.bytes;

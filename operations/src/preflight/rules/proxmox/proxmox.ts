@@ -1,7 +1,7 @@
 import { pick } from 'es-toolkit/object/pick';
 import { sumBy } from 'es-toolkit/math/sumBy';
 import { LOCK_MINUTES } from '../../../clients/proxmox/locks.js';
-import { canStore, type ProxmoxSite, type SiteGuest } from '../../../clients/proxmox/inventory.js';
+import { canStore, type ProxmoxSite, type SiteGuest, isHostOnline } from '../../../clients/proxmox/inventory.js';
 import { gib } from '../../../storage/linstor/placement.js';
 import { LOST_STATE } from '../../../runtime/findings/runbooks.js';
 import { keepsVm } from '../../action.js';
@@ -60,14 +60,14 @@ function hostUnavailable(site: ProxmoxSite, { name: node, host }: Pick<NodeChang
 }
 
 /** The VM with the node's id must belong to the node. For a new node, the id must be free. */
-function machine({ guests, hosts }: ProxmoxSite, change: NodeChange): FindingOrList {
-  const guest = guests.find(({ vmid }) => vmid === change.vmId);
+function machine(site: ProxmoxSite, change: NodeChange): FindingOrList {
+  const guest = site.guests.find(({ vmid }) => vmid === change.vmId);
   const about = { node: change.name, ...aboutVm(change.vmId) } as const;
   if (!guest || change.action === 'finish') return [];
   // The state has the VM of a node whose first join was interrupted.
   if (change.action === 'add')
     return guest.name === change.vmName ? wrongMachine(change, guest, about) : idInUse(change.name, guest);
-  return hosts.some(({ name, online }) => name === guest.host && online) ? wrongMachine(change, guest, about) : [];
+  return isHostOnline(site, guest.host) ? wrongMachine(change, guest, about) : [];
 }
 
 function idInUse(node: string, guest: SiteGuest): Finding {

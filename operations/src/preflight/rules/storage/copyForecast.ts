@@ -1,9 +1,8 @@
 import { ZONE } from '../../../clients/topology.js';
 import { valueOf } from '../../../runtime/read.js';
 import type { StorageSystem, VolumeCopies } from '../../../storage/backend.js';
-import { apartFrom, type NodeHost, type NodeHosts } from '../../../storage/hosts.js';
+import { apartFrom, type NodeHost, type NodeHosts, nodesWithCopies } from '../../../storage/hosts.js';
 import { leavesService } from '../../action.js';
-import { nodesWithCopies } from './hostLoss.js';
 import { departureIn, copiesStay } from './nodeStorage.js';
 import type { NodeChange } from '../../request.js';
 import type { ClusterSnapshot } from '../../snapshot.js';

@@ -12,9 +12,10 @@ import {
   fewestDomains,
   hostsOfQuorum,
   type NodeHosts,
+  nodesWithCopies,
 } from '../../../storage/hosts.js';
 import { CopyForecast, type HostsOfRun } from './copyForecast.js';
-import { aboutVolumes, nodesWithCopies, quorumsOf, votingNodes } from './hostLoss.js';
+import { aboutVolumes, quorumsOf, votingNodes } from './hostLoss.js';
 import { keptOn, systemsOf } from './nodeStorage.js';
 import type { NodeChange } from '../../request.js';
 import type { ClusterSnapshot } from '../../snapshot.js';

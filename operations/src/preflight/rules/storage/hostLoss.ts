@@ -6,7 +6,7 @@ import { SPREAD_COPIES } from '../../../runtime/findings/runbooks.js';
 import { person } from '../../../runtime/findings/ways.js';
 import { counted, named } from '../../../runtime/words.js';
 import type { Quorum, VolumeCopies } from '../../../storage/backend.js';
-import { isLostWith, type NodeHosts } from '../../../storage/hosts.js';
+import { isLostWith, type NodeHosts, nodesWithCopies } from '../../../storage/hosts.js';
 import { keptOn, systemsOf } from './nodeStorage.js';
 import type { ClusterSnapshot } from '../../snapshot.js';
 
@@ -43,10 +43,6 @@ function lostVolumes(host: string, snapshot: ClusterSnapshot, hosts: NodeHosts):
   return systemsOf(snapshot)
     .flatMap((system) => system.volumes?.() ?? [])
     .filter((volume) => isLostWith(host, volume, hosts, (node) => keptOn(node, snapshot)));
-}
-
-export function nodesWithCopies({ copies }: VolumeCopies): string[] {
-  return [...new Set(copies.map(({ node }) => node))];
 }
 
 /** The fields of a finding that name these volumes. */

@@ -26,7 +26,7 @@ import { lossFindings } from './losses.js';
 import { movingPods, type Drain } from '../pods/pods.js';
 import { workloadsDown } from '../pods/podWarnings.js';
 import type { NodeChange, PreflightRequest } from '../../request.js';
-import { type ClusterSnapshot } from '../../snapshot.js';
+import type { ClusterSnapshot } from '../../snapshot.js';
 import { valueOf } from '../../../runtime/read.js';
 import type { Settings } from '../../../runtime/contract/contract.js';
 import { ended, named } from '../../../runtime/words.js';
@@ -78,8 +78,8 @@ export function copiesStay(system: StorageSystem, change: NodeChange, snapshot: 
 }
 
 /** The places of the node that are on its data disks. */
-export function keptOn(node: string, { disks, dataDisks }: ClusterSnapshot): KeptPlaces {
-  return { ...disks?.[node]?.places, paths: dataDisks[node] ?? [] };
+export function keptOn(node: string, { disks }: ClusterSnapshot): KeptPlaces {
+  return disks?.[node]?.places ?? { paths: [] };
 }
 
 interface LastCopies {
@@ -133,10 +133,11 @@ export function nodeStorageFindings(
   const separation = (copy: LastCopy): Finding[] =>
     isNeeded(copy) ? separatedFrom(copy, node, copy.remote ? [...moving, ...elsewhere] : moving) : [];
   const obstructed = new Set(obstacles.map(({ object }) => object));
-  const volumes = departure.isDiskKept && !departure.keepsVm ? (snapshot.disks?.[node]?.volumes ?? []) : [];
+  const disks = snapshot.disks?.[node];
+  const volumes = departure.isDiskKept && !departure.keepsVm ? (disks?.volumes ?? []) : [];
   return [
     ...unopenableVolumes(node, volumes),
-    ...lossFindings(lost, change, settings, departure.isDiskKept && snapshot.dataDisks[node] === undefined),
+    ...lossFindings(lost, change, settings, departure.isDiskKept && (!disks || disks.isUnread === true)),
     ...noticeFindings(systems, node, departure, settings),
     ...obstacles.map((one) => obstacleFinding(one, node, 'rollout')),
     ...copies.flatMap(separation),

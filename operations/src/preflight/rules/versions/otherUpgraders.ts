@@ -2,6 +2,7 @@ import type { V1LabelSelector } from '@kubernetes/client-node';
 import type { Kubernetes } from '../../../clients/kubernetes.js';
 import type { KubeObject, Node } from '../../../clients/kubernetesObjects.js';
 import { listIfAllowed } from '../../../clients/listIfAllowed.js';
+import { nodeState } from '../../../node/status.js';
 import { type Finding, findingsAbout, type WayOut } from '../../../runtime/findings/finding.js';
 import { person } from '../../../runtime/findings/ways.js';
 import { named } from '../../../runtime/words.js';
@@ -94,7 +95,9 @@ export function upgraderFindings(changes: NodeChange[], nodes: Node[], upgraders
     const { controller, object, of, nodeSelector, isIdle } = upgrader;
     const upgraded = changes.flatMap(({ name, release }) => {
       const node = nodes.find(({ metadata }) => metadata.name === name);
-      if (!node || !release || isSame(release[of], runningOn(node, of))) return [];
+      if (!node || !release) return [];
+      const { talos, kubelet } = nodeState(node);
+      if (isSame(release[of], of === 'talos' ? talos : kubelet)) return [];
       if (nodeSelector && !selects(nodeSelector, node.metadata.labels)) return [];
       return { name, gets: release[of], wanted: wantedOn(node, upgrader) };
     });
@@ -134,11 +137,6 @@ function howToStop({ stop }: OtherUpgrader): WayOut {
 function wantedOn({ metadata }: Node, { controller, of, version }: OtherUpgrader): string | undefined {
   const own = controller === 'tuppr' && of === 'talos' ? metadata.annotations?.[`${TUPPR}/version`] : undefined;
   return [own, version].find(Boolean);
-}
-
-function runningOn({ status }: Node, of: OtherUpgrader['of']): string {
-  const { osImage = '', kubeletVersion = '' } = status?.nodeInfo ?? {};
-  return of === 'talos' ? (/\((v[^)]+)\)/.exec(osImage)?.[1] ?? '') : kubeletVersion;
 }
 
 function isSame(one: string, other: string): boolean {

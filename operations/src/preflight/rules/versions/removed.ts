@@ -7,6 +7,7 @@ import { findingsAbout, type FindingOrList } from '../../../runtime/findings/fin
 import { listed } from '../../../runtime/errors.js';
 import { named } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
+import { isStatic } from '../../../workloads/objects.js';
 import { optionText, refusedOptions, type ComponentFlags } from './kubernetesOptions.js';
 
 const { blocker } = findingsAbout('version');
@@ -37,13 +38,23 @@ export interface MinorUpgrade {
 
 /** Settings of a control plane's static pods that the new release has removed. */
 export function removedFromControlPlane(node: string, step: MinorUpgrade, pods: Pod[]): FindingOrList {
-  const started = pods.filter(({ spec }) => spec?.nodeName === node).flatMap(startedComponent);
-  return findings(node, step, started);
-}
-
-/** The same for a kubelet. @param args its extra arguments, by name. */
-export function removedFromKubelet(node: string, step: MinorUpgrade, args: Record<string, string>): FindingOrList {
-  return findings(node, step, [{ name: 'kubelet', flags: new Map(Object.entries(args)) }]);
+  const started = pods.filter((pod) => isStatic(pod) && pod.spec?.nodeName === node).flatMap(startedComponent);
+  // The component runs, so its current release has all of its settings.
+  const found = started.flatMap((component) =>
+    refusedOptions(component, step.to)
+      .filter(({ since = 0 }) => since > step.from && since <= step.to)
+      .map((option) => `${component.name}: ${optionText(option)}`),
+  );
+  if (found.length === 0) return [];
+  return blocker('kubernetes-setting-removed', {
+    node,
+    object: 'Kubernetes',
+    found: listed(found),
+    message: `Kubernetes v1.${step.to} would not start on ${node}, because the node has settings that this release has removed or locked (${listed(found)}).`,
+    next: person(
+      'First remove them from the machine configuration patches, and roll that out with the current release.',
+    ),
+  });
 }
 
 /** Objects that can no longer be read or deleted after the update of the API servers. */
@@ -67,34 +78,14 @@ function kindOf(path: string): string {
   return `${resource}.${version}.${group}`;
 }
 
-function startedComponent({ metadata, spec }: Pod): ComponentFlags[] {
+function startedComponent({ spec }: Pod): ComponentFlags[] {
   const [container] = spec?.containers ?? [];
   const name = /\/(kube-apiserver|kube-controller-manager|kube-scheduler):/.exec(container?.image ?? '')?.[1];
-  if (!container || name === undefined || metadata.annotations?.['kubernetes.io/config.mirror'] === undefined)
-    return [];
+  if (!container || name === undefined) return [];
   const words = [...(container.command ?? []), ...(container.args ?? [])];
   const flags = words.flatMap((word) => {
     const [, flag, value = ''] = /^--([^=]+)=?(.*)$/.exec(word) ?? [];
     return flag === undefined ? [] : [[flag, value] as const];
   });
   return [{ name, flags: new Map(flags) }];
-}
-
-function findings(node: string, step: MinorUpgrade, started: ComponentFlags[]): FindingOrList {
-  // The component runs, so its current release has all of its settings.
-  const found = started.flatMap((component) =>
-    refusedOptions(component, step.to)
-      .filter(({ since = 0 }) => since > step.from && since <= step.to)
-      .map((option) => `${component.name}: ${optionText(option)}`),
-  );
-  if (found.length === 0) return [];
-  return blocker('kubernetes-setting-removed', {
-    node,
-    object: 'Kubernetes',
-    found: listed(found),
-    message: `Kubernetes v1.${step.to} would not start on ${node}, because the node has settings that this release has removed or locked (${listed(found)}).`,
-    next: person(
-      'First remove them from the machine configuration patches, and roll that out with the current release.',
-    ),
-  });
 }

@@ -1,6 +1,8 @@
 import type { Pod, Node } from '../../../clients/kubernetesObjects.js';
+import { nodeState } from '../../../node/status.js';
 import { findingsAbout, type Finding, type FindingOrList, type WayOut } from '../../../runtime/findings/finding.js';
-import { removedFromApi, removedFromControlPlane, removedFromKubelet, type MinorUpgrade } from './removed.js';
+import { isStatic } from '../../../workloads/objects.js';
+import { removedFromApi, removedFromControlPlane, type MinorUpgrade } from './removed.js';
 import type { NodeChange } from '../../request.js';
 import type { KubernetesState } from '../../snapshot.js';
 import { packagePath } from '../../../runtime/files/packagePath.js';
@@ -23,7 +25,6 @@ interface Version {
 export function versionFindings(
   changes: Versioned[],
   { nodes, pods, removedKinds }: Pick<KubernetesState, 'nodes' | 'pods' | 'removedKinds'>,
-  kubeletArgs: Record<string, string> = {},
   unfinished: string[] = [],
 ): Finding[] {
   const fleet = new Fleet(nodes, pods, unfinished);
@@ -31,7 +32,6 @@ export function versionFindings(
   const found = changes.flatMap((change) => {
     const { name, role, part } = change;
     const servers = role === 'controlplane' && part !== 'kubelet' && minorsOf(change, fleet.apiServers);
-    const kubelet = part !== 'control plane' && minorsOf(change, fleet.kubelets);
     if (servers) served.push(removedFromApi(name, servers, removedKinds));
     const each = [
       talosPath(change, fleet),
@@ -40,7 +40,6 @@ export function versionFindings(
       servers ? lastOlderApiServer(name, servers, fleet) : [],
       // Checked for every kind of update, because the configuration stays the same.
       servers ? removedFromControlPlane(name, servers, pods) : [],
-      kubelet ? removedFromKubelet(name, kubelet, kubeletArgs) : [],
     ].flat();
     fleet.apply(change);
     return each;
@@ -79,15 +78,13 @@ class Fleet {
     pods: Pod[],
     readonly unfinished: string[],
   ) {
-    for (const { metadata, status } of nodes) {
-      const info = status?.nodeInfo as { kubeletVersion?: string; osImage?: string } | undefined;
-      this.kubelets.set(metadata.name, info?.kubeletVersion ?? '');
-      this.talos.set(metadata.name, /\((v[^)]+)\)/.exec(info?.osImage ?? '')?.[1] ?? '');
+    for (const { name, kubelet, talos } of nodes.map(nodeState)) {
+      this.kubelets.set(name, kubelet);
+      this.talos.set(name, talos);
     }
-    for (const { metadata, spec } of pods) {
+    for (const { spec } of pods.filter(isStatic)) {
       const version = /kube-apiserver:(v[\d.]+)/.exec(spec?.containers?.[0]?.image ?? '')?.[1];
-      if (metadata.annotations?.['kubernetes.io/config.mirror'] !== undefined && version && spec?.nodeName)
-        this.apiServers.set(spec.nodeName, version);
+      if (version && spec?.nodeName) this.apiServers.set(spec.nodeName, version);
     }
   }
 

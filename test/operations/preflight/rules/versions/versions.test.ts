@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { NodeChange, PreflightRequest } from '../../../../../operations/src/preflight/request';
+import type { NodeChange } from '../../../../../operations/src/preflight/request';
 import { assertBlocks, blockers, budget, cluster, NODES, preflight, change } from '../../../support/preflight';
 import type { World } from '../../../support/world';
 
@@ -59,8 +59,8 @@ describe('preflight: versions', () => {
     const to = (kubernetes: string, name = 'c1') => [
       change(world, name, { release: { talos: 'v1.13.0', kubernetes } }),
     ];
-    const findings = async (changes: NodeChange[], more: Partial<PreflightRequest> = {}) =>
-      (await preflight(world, changes, more))
+    const findings = async (changes: NodeChange[]) =>
+      (await preflight(world, changes))
         .filter(({ code, severity }) => code === 'kubernetes-setting-removed' && severity === 'blocker')
         .map(({ found }) => found);
     assert.deepEqual(await findings(to('v1.31.9')), []);
@@ -69,9 +69,7 @@ describe('preflight: versions', () => {
     pod('kube-scheduler', '--feature-gates=NodeOutOfServiceVolumeDetach=true');
     assert.match((await findings(to('v1.32.1'))).join(), /kube-scheduler: feature gate NodeOutOfServiceVolumeDetach/);
     pod('kube-scheduler');
-    assert.deepEqual(await findings(to('v1.32.1'), { kubeletArgs: { 'max-pods': '200' } }), []);
-    const gates = { kubeletArgs: { 'feature-gates': 'ServerSideApply=true' } };
-    assert.deepEqual(await findings(to('v1.32.1'), gates), ['kubelet: feature gate ServerSideApply']);
+    assert.deepEqual(await findings(to('v1.32.1')), []);
   });
 
   it('reports objects of removed kinds once', async () => {

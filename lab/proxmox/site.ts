@@ -57,7 +57,7 @@ export class Site {
     pool: { size: 3, steps: ['take default', 'chooseleaf firstn 0 type host', 'emit'] },
     failedOsds: new Set<number>(),
     /** Further health checks, by their code. */
-    checks: new Map<string, { message: string; severity?: 'HEALTH_ERR'; muted?: boolean }>(),
+    checks: new Map<string, { message: string; severity?: 'HEALTH_OK' | 'HEALTH_ERR'; muted?: boolean }>(),
     /** Images that Ceph believes to be open, as it does for 30 s after their VM was killed. */
     watched: new Set<string>(),
   };

@@ -12,6 +12,7 @@ describe('a view of a stack', () => {
   const entry = (name: string): StateEntry => ({
     urn: `urn:pulumi:home::prox-ops::pulumi:pulumi:Stack::${name}`,
     type: 'pulumi:pulumi:Stack',
+    custom: false,
   });
   const report = (): void => undefined;
   let stack: Stack;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
-import type { CheckContext } from '@prox-ops/operations/cluster/check';
+import type { CheckRound } from '@prox-ops/operations/cluster/check';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { nextVm } from '../../../config/machines/vmHardware';
 import { planCluster, targetOf } from '../../../config/plan';
@@ -39,7 +39,7 @@ describe('verify: the checks that show the comparison', () => {
     );
     const failed: string[] = [];
     for (const { id, run } of Object.values(checks)) {
-      const result = await run({} as CheckContext);
+      const result = await run({} as CheckRound);
       if (result.outcome !== 'fail') continue;
       assert.ok(result.found.includes(NODE), result.found);
       failed.push(id);

@@ -102,7 +102,7 @@ describe('a node that is down', () => {
 
   before(() => {
     for (const name of ['preview', 'up'] as const)
-      engine[name] = function (options) {
+      engine[name] = function (options?: object & { message?: string }) {
         runs.push(options?.message ?? name);
         return real[name].value!.call(this, options);
       };

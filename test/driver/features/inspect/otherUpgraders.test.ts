@@ -49,7 +49,7 @@ describe('another upgrader in the cluster', () => {
   });
 
   it('says when tuppr would undo the upgrade of nodes that it skips for now', async () => {
-    const completedNodes = (await world.kubernetes.list<{ metadata: { name: string } }>('/api/v1/nodes'))!.map(
+    const completedNodes = ((await world.kubernetes.list('/api/v1/nodes')) as { metadata: { name: string } }[]).map(
       ({ metadata }) => metadata.name,
     );
     tuppr('talos', RELEASE.talos, { status: { phase: 'Completed', completedNodes } });

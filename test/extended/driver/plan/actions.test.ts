@@ -46,8 +46,8 @@ import {
 import { generatedPart, markdownTable, withGeneratedPart } from '../../../support/generated-part';
 import { readPage } from '../../../support/manual';
 import { REPOSITORY } from '../../../support/stack-files';
+import { ClusterView } from '@prox-ops/operations/cluster/view';
 import { readFacts } from '@prox-ops/operations/diagnosis/readFacts';
-import { viewWith } from '../../../operations/support/view';
 
 describe('what an owner does in Proxmox', () => {
   let lab: Lab;
@@ -99,7 +99,11 @@ describe('what an owner does in Proxmox', () => {
     const talos = { etcdStatus, machineConfiguration: () => Promise.reject(new TalosError('unreachable', 'off')) };
     const clients = { proxmox, talos, apiServers: { notReady: () => Promise.resolve(undefined) } };
     const ready = { metadata: { name: node }, status: { conditions: [{ type: 'Ready', status: 'True' }] } };
-    return readFacts(viewWith(clients as never), { members, leaseNamespace: '' }, { kubernetes: { value: [ready] } });
+    return readFacts(
+      new ClusterView(clients as never, []),
+      { members, leaseNamespace: '' },
+      { kubernetes: { value: [ready] } },
+    );
   }
 
   async function compare(): Promise<{ manualChanges: ManualChange[]; sides: Map<string, Sides>; unread: [] }> {

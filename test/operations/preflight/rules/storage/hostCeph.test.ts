@@ -47,7 +47,7 @@ describe('Ceph on the Proxmox hosts', () => {
   });
 
   it('ignores a code with the severity HEALTH_OK, also an unknown one', async () => {
-    const note = { message: 'Some pool(s) have the nodeep-scrub flag(s) set', severity: 'HEALTH_OK' };
+    const note = { message: 'Some pool(s) have the nodeep-scrub flag(s) set', severity: 'HEALTH_OK' } as const;
     ceph().checks.set('POOL_SCRUB_FLAGS', note).set('NOTE_OF_TOMORROW', note);
     assert.match(await drain('odin'), /^warning 'ceph-noout-unset'/);
     assert.equal(await remove(ON_CEPH), '');

@@ -127,12 +127,11 @@ export function identityProvider(memory: UpdateMemory = MEMORY_OF_PROCESS): Prov
   });
 }
 
-/*
+/**
  * The state has the inputs and the outputs of each resource, and the engine writes all of it after each step. A delete gets
  * only the outputs, so the inputs need no credentials: they get a digest instead. The engine checks inputs before it
  * passes them to a create, diff or update, and does all of that with one provider process.
  */
-
 const checked = new Map<string, ClusterAccess>();
 
 /** What the inputs in the state have in place of the credentials. */

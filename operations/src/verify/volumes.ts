@@ -1,4 +1,4 @@
-import { namespacedName, type Condition, type KubeObject } from '../clients/kubernetesObjects.js';
+import { namespacedName, type KubeObject } from '../clients/kubernetesObjects.js';
 import { readView, wantedPlaces, type LinstorView } from '../storage/linstor/placement.js';
 import { diskfulOf, replicaHasData } from '../storage/linstor/rules.js';
 import { skipped, verdict, type Check, symptom } from '../cluster/check.js';
@@ -10,9 +10,10 @@ export const replicasCheck: Check = {
   id: 'replicas',
   describe: 'every LINSTOR volume has as many UpToDate replicas as its resource group requires',
   how: 'LINSTOR: /v1/view/resources, compared with place_count in /v1/resource-groups',
-  run: async ({ session }) => {
-    if (!session.linstor) return skipped('no LINSTOR in this cluster');
-    const view = await readView(session.linstor);
+  run: async (ctx) => {
+    const { linstor } = ctx.session;
+    if (!linstor) return skipped('no LINSTOR in this cluster');
+    const view = await ctx.view.once(readView, linstor);
     if (view.definitions.length === 0) return skipped('LINSTOR has no volumes');
     const problems = view.definitions.flatMap(({ name }) => replicaProblems(view, name));
     return verdict(problems, 'the place count of each group', counted(view.definitions.length, 'volume'));
@@ -51,13 +52,12 @@ export const claimsCheck: Check = {
 };
 
 interface Replication extends KubeObject {
-  spec?: { paused?: boolean; trigger?: { manual?: string; schedule?: string } };
+  spec?: { paused?: boolean; trigger?: { manual?: string } };
   status?: {
     lastSyncTime?: string;
     nextSyncTime?: string;
     lastManualSync?: string;
     latestMoverStatus?: { result?: string };
-    conditions?: Condition[];
   };
 }
 

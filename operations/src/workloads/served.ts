@@ -1,5 +1,4 @@
-import type { CsiNode, Node, Pod } from '../clients/kubernetesObjects.js';
-import { holds } from '../clients/kubernetesObjects.js';
+import { type CsiNode, type Node, type Pod, holds } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
 import type { Settings } from '../runtime/contract/contract.js';
 import { amounts, requestsOf } from '../scheduler/requests.js';

@@ -2,10 +2,9 @@ import { namespacedName, type Pod } from '../../../clients/kubernetesObjects.js'
 import { isServing } from '../../../clients/podLife.js';
 import { isStorageDaemon } from '../../../storage/parts.js';
 import { podController, workloadOf } from '../../../workloads/objects.js';
-import { byWorkload } from '../../../workloads/replicas.js';
+import { byWorkload, podsOfWorkloads } from '../../../workloads/replicas.js';
 import { findingsAbout, type FindingDetails, type Finding } from '../../../runtime/findings/finding.js';
 import type { FindingCode } from '../../../runtime/findings/findingCodes.js';
-import { podsOfWorkloads } from '../../../workloads/replicas.js';
 import { type Drain, whyPending } from './pods.js';
 import { named } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';

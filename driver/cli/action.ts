@@ -1,17 +1,16 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';
+import { runEnvironment, type RunningCommand } from '@prox-ops/operations/runtime/contract/runContext';
 import { useRunFolder } from '@prox-ops/operations/runtime/processes/runFolder';
 import type { Command } from 'commander';
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { warn } from '../../tools/print';
 import { Blocked, ExitCode, exitCodeOfError, shownText } from '../run/exit';
 import { callingScript } from '../run/script';
 import { reportActivity } from '../show/activity';
 import { pathOf } from './examples';
 import { dependsOnSituation, REACTIONS } from './situation/table';
-import { workOf } from './work';
-import { runningCommandOf } from './runningCommand';
 
 /** Takes a command's arguments and options. It returns no exit code if it can only succeed or throw. */
 type Act<A extends unknown[]> = (...args: A) => Promise<ExitCode | void> | void;
@@ -78,4 +77,58 @@ export async function reportFailure(error: unknown): Promise<void> {
     script.send({ type: 'error', message, findings });
   } else warn(`prox-ops: ${message}`);
   process.exitCode = exitCodeOfError(error);
+}
+
+/** What commands spend their time on before they print anything, by their path or their first word. */
+const WORK: Record<string, string> = {
+  init: 'Reading the hosts from Proxmox',
+  adopt: 'Reading the cluster',
+  inspect: 'Reading the cluster',
+  status: 'Reading the state and the cluster',
+  health: 'Running the health checks',
+  verify: 'Comparing the cluster with the stack file',
+  versions: 'Reading the running and the available versions',
+  snapshot: 'Saving a snapshot of etcd',
+  backup: 'Saving the backup',
+  restore: 'Reading the backup',
+  orphans: 'Searching for leftovers',
+  release: 'Checking the release',
+  config: 'Checking the stack file',
+  'config render': 'Rendering the machine configuration',
+  ci: 'Running the step of the workflow',
+  'ci init': 'Writing the workflows',
+};
+
+/** @param command its path, like `host drain`. */
+function workOf(command: string): string {
+  return WORK[command] ?? WORK[command.split(' ')[0] ?? ''] ?? 'Reading the stack and its state';
+}
+
+type Value = string | number | boolean | string[] | undefined;
+
+/** What advice must repeat of a command. @param options as commander has parsed them. */
+export function runningCommandOf(name: string, options: Record<string, Value>): RunningCommand {
+  const flagsOf = (...keys: string[]): string[] => keys.flatMap((key) => flagFor(key, options[key]));
+  const stackFlags = flagsOf(...Object.keys(options).filter((key) => key === 'stack' || key === 'cwd'));
+  // The flags of an unattended run are those of its timer, and not what its owner would type.
+  if (!['roll', 'plan'].includes(name) || options['unattended'] === true) return { name, stackFlags };
+  const consentFlags = flagsOf(
+    'strategy',
+    'approveMajor',
+    'set',
+    'parallel',
+    'suspendFlux',
+    'skipBackup',
+    'policyPack',
+    'skipPolicies',
+  );
+  return { name, stackFlags, consentFlags, nodeFlags: flagsOf('nodes', 'replace', 'role', 'maxNodes') };
+}
+
+function flagFor(key: string, value: Value): string[] {
+  const flag = `--${key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+  if (value === undefined || typeof value === 'boolean') return value === true ? [flag] : [];
+  if (!Array.isArray(value)) return [`${flag} ${shellWord(String(value))}`];
+  const words = value.map(shellWord);
+  return key === 'set' ? words.map((word) => `${flag} ${word}`) : [[flag, ...words].join(' ')];
 }

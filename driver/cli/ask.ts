@@ -9,6 +9,7 @@ import { CommandError, ExitCode, orFail, StoppedBeforeChange } from '../run/exit
 import { keepOutOfGit, keepRedirectionOutOfGit } from '../run/outOfGit';
 import { callingScript } from '../run/script';
 import { secrets } from '../run/secretFilter';
+import type { RunSession } from '../run/session';
 
 const NO_TERMINAL = 'There is no terminal to ask at. Pass --yes to confirm.';
 const NO_CALLBACK = 'The script cannot be asked. Pass the option confirm to answer this.';
@@ -43,6 +44,11 @@ export async function confirmed(question: string, word: string, yes = false): Pr
   }
   while (!/^(yes|no?|)$/i.test(answer)) answer = await ask("Type 'yes' or 'no': ");
   return answer.toLowerCase() === word;
+}
+
+/** Asks for `yes` in the middle of a run, whose view pauses meanwhile. */
+export function askIn({ aside }: RunSession, yes?: boolean): (question: string) => Promise<boolean> {
+  return (question) => aside(() => confirmed(question, 'yes', yes));
 }
 
 /** @throws CommandError after Ctrl-C or Ctrl-D, or if the terminal was closed. */

@@ -27,7 +27,7 @@ import { writeReports } from '../show/report/files';
 import { keepStepSummary } from '../show/report/stepSummary';
 import { closingText } from '../show/report/table';
 import { stackConfig } from '../stack/stackFile';
-import { confirmed } from './ask';
+import { askIn } from './ask';
 import type { RunOptions } from './commands/options';
 import { checkSituation } from './situation/check';
 import { REACTIONS } from './situation/table';
@@ -229,7 +229,7 @@ export async function reconcileFirst(
     Infinity,
   );
   const question = `${interruptedVms.map(doubtText).join('')} Delete ${names}, whose creation was interrupted?`.trim();
-  if (!(await session.aside(() => confirmed(question, 'yes', yes)))) throw notConfirmed();
+  if (!(await askIn(session, yes)(question))) throw notConfirmed();
   await reconcile(run);
   session.log.noteChange();
   await refuseStaleState(new StackView(stack));

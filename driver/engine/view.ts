@@ -11,6 +11,11 @@ import { clusterPorts } from './access/ports';
 import type { ReadableStack } from './state/directRead';
 import { readState, type StackState, stateRevision } from './state/state';
 
+export interface StackAndState {
+  config: StackConfig;
+  state: StackState;
+}
+
 type MachineReader = BootReader & Pick<TalosCli, 'extensions' | 'machineConfigurations'>;
 
 /**
@@ -37,7 +42,7 @@ export class StackView<S extends ReadableStack = ReadableStack> {
   }
 
   /** @param reading see `stackConfig`. */
-  async configAndState(reading?: Reading): Promise<{ config: StackConfig; state: StackState }> {
+  async configAndState(reading?: Reading): Promise<StackAndState> {
     const [config, state] = await Promise.all([this.config(reading), this.state()]);
     return { config, state };
   }

@@ -14,9 +14,9 @@ import { keepsVm } from '../../config/planner/change';
 import type { Deletion } from '../engine/vms/doomed';
 import type { StackState } from '../engine/state/state';
 import type { PlannedNode } from './rollPlan';
-import { type RolloutContext } from './rolloutContext';
 import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
 import { proxmoxOf } from '../engine/access/clients';
+import type { StackAndState } from '../engine/view';
 
 /** The nodes whose VM no longer exists, although no run has deleted it. @param diskless see `withoutSystemDisk`. */
 export function goneNodes(state: StackState, site: ProxmoxSite | undefined, diskless: string[] = []): string[] {
@@ -45,7 +45,7 @@ export function withDeletedVms(nodes: PlannedNode[], deletions: Deletion[], stat
  */
 export async function withGoneVm(
   stack: Stack,
-  { config, state }: Pick<RolloutContext, 'config' | 'state'>,
+  { config, state }: StackAndState,
   site: ProxmoxSite,
   node: PlannedNode,
 ): Promise<PlannedNode> {

@@ -17,6 +17,7 @@ import type { MachineDifference } from './rollPlan';
 import { kubernetesIn, siteIn, type RolloutContext } from './rolloutContext';
 import type { RuleInput } from './rules/ruleInput';
 import { RULES } from './rules/rules';
+import { bySeverity } from '../run/publishedFindings';
 
 /** What blocks a rollout or needs attention, and how long it is expected to take. */
 export interface PreflightReport {
@@ -58,8 +59,7 @@ export async function preflightReport(
     return [name, expectedDuration(role, replicas[name], history, SUCCESS[action], watch)] as const;
   });
   return {
-    blockers: findings.filter(({ severity }) => severity === 'blocker'),
-    warnings: findings.filter(({ severity }) => severity === 'warning'),
+    ...bySeverity(findings),
     replicas,
     storage,
     differences: machines.differences,

@@ -4,8 +4,10 @@ import { takesEffect, type SettingChange } from '@prox-ops/operations/methods/se
 import { changesOn, isPermanent } from '@prox-ops/operations/methods/settings/permanent';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { readMove } from '@prox-ops/operations/dataDisk/custody';
+import { diskFate } from '@prox-ops/operations/dataDisk/fate';
 import { awaitingAdoption, keepsAdoptedConfiguration, obstacleOfAdoption } from '../../config/migrations/adopted';
-import { replacementOrder } from '../../config/plan';
+import { replacementOrder, planCluster } from '../../config/plan';
 import { keepsVm, OF_SETTINGS } from '../../config/planner/change';
 import { methodOf, differencesNeeding } from '../../config/planner/differences';
 import { planChanges, type PlannerResult, type PlanOptions } from '../../config/planner/planner';
@@ -31,11 +33,13 @@ import { gainsDisk, systemDiskGrowth } from './vmChange';
 import { valueAt } from '../../config/reading/values';
 import { askedMachine, blockIfUnreachable } from './askedMachine';
 import { readDeletions, withoutLeftovers } from './deletions';
-import { talosIn } from '../engine/access/clients';
-import { withKindOfMove } from './movedNodes';
+import { talosIn, proxmoxOf } from '../engine/access/clients';
+import { dataDiskSlots } from '../../config/nodes/placement';
+import { ownerIn } from '../engine/state/owner';
+import type { StackAndState } from '../engine/view';
 
 /** `machines`: see `readRolloutContext`. Without it, the state counts as right. */
-type Known = RolloutContext | (Pick<RolloutContext, 'config' | 'state'> & { machines?: Comparison | undefined });
+type Known = RolloutContext | (StackAndState & { machines?: Comparison | undefined });
 
 export type FullPlan = RollPlan & { pending: PlannedNode[] };
 
@@ -220,4 +224,17 @@ function settingsReader(
     if (own === undefined) return changes.filter(takesEffect('new cluster'));
     return isKept ? changes.filter(isPermanent) : changes;
   };
+}
+
+/** Finds out whether the next VM of a node that moves to another host gets its data disks from shared storage. */
+async function withKindOfMove(stack: Stack, { config, state }: StackAndState, node: PlannedNode): Promise<PlannedNode> {
+  const { custody = 'none', change: asked = 'drop' } = node.dataDisk ?? {};
+  if (asked === 'drop' || diskFate(custody, asked) !== 'leftBehind') return node;
+  const planned = planCluster(config).nodes.find(({ name }) => name === node.name);
+  if (!planned || planned.dataDisks.length === 0) return node;
+  const { name, vmId, host, dataDisks } = planned;
+  const disks = { cluster: config.cluster.name, owner: ownerIn(state), node: name, vmId, host };
+  const { writer } = await proxmoxOf(stack, config);
+  const change = await readMove(writer, { ...disks, slots: dataDiskSlots(dataDisks) });
+  return { ...node, dataDisk: { custody, change } };
 }

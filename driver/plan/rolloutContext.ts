@@ -61,8 +61,9 @@ export async function readRolloutContext(
 ): Promise<RolloutContext> {
   const { stack } = view;
   const { config, state } = await view.configAndState();
+  const planned = planCluster(config).controlPlanes.map(({ address }) => address);
   // A control plane that was removed from the stack file is still an etcd member until a rollout removes it.
-  const controlPlanes = [...new Set([...plannedControlPlanes(config), ...state.controlPlanes()])];
+  const controlPlanes = [...new Set([...planned, ...state.controlPlanes()])];
   const readSnapshot = async (): Promise<RolloutContext['snapshot']> => {
     const found = depth === 'first build' ? { unbuilt: 'it is not built yet' } : await readClusterSnapshot(view);
     if (!('unbuilt' in found) || state.isBuilt()) return found;
@@ -104,10 +105,6 @@ export async function readToken(stack: Stack, config: StackConfig): Promise<Toke
       `The privileges of the Proxmox token could not be checked (${error.message}). ${wayToProxmox(unknownOf(error))}`,
     );
   }
-}
-
-function plannedControlPlanes(config: StackConfig): string[] {
-  return planCluster(config).controlPlanes.map(({ address }) => address);
 }
 
 /** The cluster as it is now. */

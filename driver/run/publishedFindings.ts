@@ -4,11 +4,17 @@ import type { RunEvent } from './events';
 
 export type PreflightEvent = Extract<RunEvent, { type: 'preflight' }>;
 
+export function bySeverity(findings: readonly Finding[]): Record<'blockers' | 'warnings', Finding[]> {
+  return {
+    blockers: findings.filter(({ severity }) => severity === 'blocker'),
+    warnings: findings.filter(({ severity }) => severity === 'warning'),
+  };
+}
+
 /** The fields `blockers` and `warnings` of JSON and of the event log. */
 export function publishedFindings(findings: readonly Finding[]): Record<'blockers' | 'warnings', PublishedFinding[]> {
-  const having = (severity: Finding['severity']): PublishedFinding[] =>
-    findings.filter((one) => one.severity === severity).map(published);
-  return { blockers: having('blocker'), warnings: having('warning') };
+  const { blockers, warnings } = bySeverity(findings);
+  return { blockers: blockers.map(published), warnings: warnings.map(published) };
 }
 
 export function preflightEvent(

@@ -8,8 +8,7 @@ import { argoRolloutWorkflow, type Trigger } from '../../config/automation/rollo
 import { triggerObjects } from '../../config/automation/triggerObjects';
 import { planCluster } from '../../config/plan';
 import { validate } from '../../config/validate';
-import { rollCommand } from '../../driver/cli/commands/roll';
-import { refuseOtherCluster } from '../../driver/rollout/guards/otherCluster';
+import { rollCommand, refuseOtherCluster } from '../../driver/cli/commands/roll';
 import { readStackFile } from '../../driver/stack/stackFile';
 import { withValue } from '../../driver/stack/yamlEdit';
 import { AUTOMATION } from '../components/support/automation';

@@ -1,14 +1,14 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { say, sayResult } from '../../../tools/print';
-import { openStack, type Project } from '../../engine/project/project';
-import { bySeverity, drainHost, hostPlanText, readHostPlan, resumeHost } from '../../features/power/host';
+import { drainHost, hostPlanText, readHostPlan, resumeHost } from '../../features/power/host';
 import { ownNode } from '../../rollout/guards/ownNode';
 import { Blocked, ExitCode } from '../../run/exit';
-import { preflightEvent, publishedFindings } from '../../run/publishedFindings';
-import { overrideSettings, settingsFrom } from '../../stack/settings';
-import { confirmed, requireTerminal } from '../ask';
+import { preflightEvent, publishedFindings, bySeverity } from '../../run/publishedFindings';
+import { requireTerminal, askIn } from '../ask';
 import { inSession } from '../inSession';
-import { projectFrom, type RunOptions } from './options';
+import { type RunOptions, projectFrom } from './options';
+import { openStack, type Project } from '../../engine/project/project';
+import { overrideSettings, settingsFrom } from '../../stack/settings';
 
 export interface HostCommandOptions extends RunOptions {
   set?: string[];
@@ -20,9 +20,8 @@ export interface HostCommandOptions extends RunOptions {
 export async function hostDrainCommand(host: string, options: HostCommandOptions): Promise<ExitCode> {
   const { project, stack } = await open(options);
   const plan = await readHostPlan(stack, host);
-  const findings = bySeverity(plan);
   const names = plan.nodes.map(({ name }) => name);
-  const isBlocked = findings.blockers.length > 0;
+  const isBlocked = bySeverity(plan.findings).blockers.length > 0;
   if (options.dryRun === true) {
     sayResult(options, { host, nodes: names, ...publishedFindings(plan.findings) }, hostPlanText(host, plan));
     return isBlocked ? ExitCode.blocked : ExitCode.ok;
@@ -35,9 +34,7 @@ export async function hostDrainCommand(host: string, options: HostCommandOptions
   if (!isBlocked && names.length > 0) requireTerminal(options.yes);
   return inSession({ project, stack, command: 'host drain', arguments: [host], options }, (session) => {
     if (options.json === true) session.log.emit(preflightEvent(plan.findings));
-    return drainHost({ stack, ...session }, host, plan, (question) =>
-      session.aside(() => confirmed(question, 'yes', options.yes)),
-    );
+    return drainHost({ stack, ...session }, host, plan, askIn(session, options.yes));
   });
 }
 

@@ -1,14 +1,14 @@
 import type { Stack } from '@pulumi/pulumi/automation';
-import { confirmed, requireTerminal } from '../ask';
+import { requireTerminal, askIn } from '../ask';
 import type { ExitCode } from '../../run/exit';
 import { nodeInputs, runningNode } from '../../rollout/node/runningNode';
 import { refuseOwnNode } from '../../rollout/guards/ownNode';
-import { openStack } from '../../engine/project/project';
 import { type RebootOptions, rebootNode } from '../../rollout/commands/reboot';
-import { overrideSettings, settingsFrom } from '../../stack/settings';
 import { inSession, reconcileFirst } from '../inSession';
-import { projectFrom, type RunOptions } from './options';
+import { type RunOptions, projectFrom } from './options';
 import type { RunSession } from '../../run/session';
+import { openStack } from '../../engine/project/project';
+import { overrideSettings, settingsFrom } from '../../stack/settings';
 
 export interface RebootCommandOptions extends RunOptions, RebootOptions {
   set?: string[];
@@ -39,7 +39,5 @@ export async function runReboot(
   await runningNode(stack, name);
   await reconcileFirst(stack, session, options.yes);
   // The state now has the host to which the VM may have been migrated.
-  return rebootNode({ stack, ...session }, await runningNode(stack, name), options, (question) =>
-    session.aside(() => confirmed(question, 'yes', options.yes)),
-  );
+  return rebootNode({ stack, ...session }, await runningNode(stack, name), options, askIn(session, options.yes));
 }

@@ -1,26 +1,25 @@
+import { counted, named, capitalized } from '@prox-ops/operations/runtime/words';
 import { withoutControlCharacters, say } from '../../../tools/print';
 import { confirmed, requireTerminal } from '../ask';
 import { RunBackups } from '../../features/backup/automatic';
 import { isTemporaryRun, withMemory } from '../../features/backup/runMemory';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks/policyPacks';
 import { Blocked, type ExitCode } from '../../run/exit';
-import { stackConfig } from '../../stack/stackFile';
-import type { RollPlan } from '../../plan/rollPlan';
+import { stackConfig, readStackFile } from '../../stack/stackFile';
+import { type RollPlan, remainingInRun } from '../../plan/rollPlan';
 import type { FailedRelease } from '../../plan/failedReleases';
 import { noteFullUpdate } from '../../rollout/common/lastUpdate';
-import { refuseOtherCluster } from '../../rollout/guards/otherCluster';
 import { watchPause } from '../../rollout/guards/pause';
 import { openStack, type Project } from '../../engine/project/project';
 import { roll } from '../../rollout/commands/roll';
 import { PlannedFiles } from '../../features/automation/applied/plannedFiles';
 import { inSession } from '../inSession';
 import { showValues } from '../showValues';
-import { rollPrompt } from '../prompts';
 import { UnattendedRun, withAlarm } from '../../features/automation/unattended';
 import { areStoredSettings, oldScheduleText } from '@prox-ops/operations/migrations/argo';
 import { CLUSTER_VARIABLE } from '../../../config/automation/rolloutWorkflow';
 import { withPlanOptions, type PlanFlags } from './planOptions';
-import { planText } from '../../show/planView';
+import { planText, namesByVerb, namesOf } from '../../show/planView';
 import { projectFrom, type RunOptions } from './options';
 import { EMPTY_REPORT, type NodeQuestion, type RollOptions } from '../../rollout/common/update';
 import type { PreflightReport } from '../../plan/preflightReport';
@@ -28,6 +27,8 @@ import { callingScript } from '../../run/script';
 import { secrets } from '../../run/secretFilter';
 import type { ConfirmablePlan, NextNode, Plan } from '../../run/results';
 import { planJson } from '../../show/planJson';
+import { usersLosses } from '../../engine/state/usersResources';
+import { usersLossActions } from '../../show/usersResources';
 
 export interface RollCommandOptions extends RunOptions, PolicyOptions, PlanFlags {
   suspendFlux?: string[];
@@ -145,4 +146,38 @@ function questionOfScript(callback: 'beforeNode' | 'afterNode', signal: AbortSig
   if (!script?.has(callback)) return undefined;
   return ({ name, role, action, from, to }, position) =>
     script.ask(callback, { name, role, action, from, to, ...position } satisfies NextNode, signal);
+}
+
+/** More nodes are counted. The table above the confirmation prompt has their names. */
+const MOST_NAMES = 3;
+
+/** What `roll` asks before its first change. @param parallel how many workers may be replaced at once. */
+export function rollPrompt(plan: Pick<RollPlan, 'nodes'> & Partial<RollPlan>, parallel = 1): string {
+  const { nodes, removed = [], takenBack = [] } = plan;
+  if (takenBack.length > 0) return `Give ${named(takenBack)} the previous settings back?`;
+  const ofUser = usersLossActions(usersLosses(remainingInRun(plan)))
+    .map((action) => `, and ${action}`)
+    .join('');
+  if (nodes.length + removed.length === 0) return `Apply these changes${ofUser}? No node is drained or restarted.`;
+  const changes = namesByVerb(nodes).map(
+    ([verb, names]) => `${verb} ${names.length > MOST_NAMES ? counted(names.length, 'node') : named(names)}`,
+  );
+  const all = [...(removed.length > 0 ? [`delete the incomplete ${named(removed)}`] : []), ...changes].join(', and ');
+  const pace = parallel > 1 ? `, up to ${parallel} workers at the same time` : ', one node at a time';
+  return `${capitalized(all)}${namesOf(nodes).length > 1 ? pace : ''}${ofUser}?`;
+}
+
+/** @throws Blocked if the caller, such as a workflow of Argo, has asked for another cluster than that of the stack. */
+export async function refuseOtherCluster(
+  { stackFile, stackName }: Project,
+  wanted = process.env[CLUSTER_VARIABLE],
+): Promise<void> {
+  if (wanted === undefined) return;
+  // The run itself refuses an invalid stack file, and sends a notification then.
+  const name = (await readStackFile(stackFile).catch(() => undefined))?.cluster.name;
+  if (name === undefined || name === wanted) return;
+  throw new Blocked(
+    `This run is meant for the cluster '${wanted}', and the stack ${stackName} describes ` +
+      `'${name}'. Correct clusterName of the workflow (${CLUSTER_VARIABLE}), or submit the template of the other cluster.`,
+  );
 }

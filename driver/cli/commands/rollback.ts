@@ -1,6 +1,6 @@
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { say } from '../../../tools/print';
-import { confirmed, requireTerminal } from '../ask';
+import { requireTerminal, askIn } from '../ask';
 import { RunBackups } from '../../features/backup/automatic';
 import { forgetFailures, isTemporaryRun, withMemory } from '../../features/backup/runMemory';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks/policyPacks';
@@ -33,8 +33,7 @@ export async function rollbackCommand(
     const files = await PlannedFiles.read(project);
     const run = { stack, ...session, policyPacks: packsFor(options, session.log) };
     await reconcileFirst(stack, session, options.yes);
-    const rollBack = () =>
-      rollBackOnRequest(run, node, (question) => session.aside(() => confirmed(question, 'yes', options.yes)));
+    const rollBack = () => rollBackOnRequest(run, node, askIn(session, options.yes));
     const exitCode = await withMemory({ project, log: session.log, isTemporary: isTemporaryRun() }, rollBack);
     if (!isTemporaryRun() && session.log.events.some(({ type }) => type === 'node.started'))
       await files.recordRollbacks(await stackConfig(stack));

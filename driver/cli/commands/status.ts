@@ -15,7 +15,6 @@ import type { ReadableStack } from '../../engine/state/directRead';
 import { readableStack } from '../../engine/project/project';
 import { stackStatus, type StackStatus } from '../../plan/stackStatus';
 import { pauseText, readPause } from '../../rollout/guards/pause';
-import { keptLines } from '../../rollout/common/outcome';
 import { stackConfig } from '../../stack/stackFile';
 import { readSituation, type SituationFinding, situationText } from '../situation/read';
 import { type ExitCodeFlag, exitCodeOfStatus } from '../pending';
@@ -26,6 +25,7 @@ import { editLines, rollLine, unreadText } from '../../plan/drift/differenceText
 import { causeLines, warningLines } from '../../show/findings';
 import { leaseJson } from '../../show/json';
 import { StackView } from '../../engine/view';
+import { keptLines } from '../../plan/heldNodes';
 
 /** The fields of the JSON that do not come from the comparison. */
 type OfCommand = 'backup' | 'pause' | 'situation' | 'causes' | 'waiting';

@@ -40,7 +40,7 @@ import type { StackConfig } from '../../../config/schema';
 import { recordCredentials } from '../../engine/repairs/repairs';
 import { withDefaultRegion } from '../../features/firstBuild/defaultRegion';
 import { planBuild, type PlannedBuild } from '../../features/firstBuild/planBuild';
-import { canAsk, confirmed as agrees } from '../ask';
+import { canAsk, askIn } from '../ask';
 import { addOwnershipTags } from '../../engine/repairs/ownershipTags';
 import { promptAboutLosses } from '../../features/firstBuild/losses';
 import { mayLoseData, usersLosses, type UsersLoss } from '../../engine/state/usersResources';
@@ -57,7 +57,6 @@ export interface UpCommandOptions extends RunOptions, PolicyOptions {
 interface UpRun {
   options: UpCommandOptions;
   project: Project;
-  session: RunSession;
   run: RunSession & NodeUpdateOptions & { policyPacks: string[]; planDigest: string };
   view: StackView<Stack>;
   config: StackConfig;
@@ -112,13 +111,13 @@ async function checkProject(
   if (isNew && hasProxmox(config)) await refuseOldProxmox(clusterPorts(stack).proxmox(config.proxmox.endpoint, token));
   const { planDigest, programDigest } = planPorts(stack);
   const run = { ...session, stack, policyPacks, planDigest: planDigest(stack), programDigest: programDigest(stack) };
-  return { options, project, session, run, view, config, files, isNew, found };
+  return { options, project, run, view, config, files, isNew, found };
 }
 
 /** Cleans up after a killed run, and adds to the state what the plan needs. */
-async function repairState({ options, session, run, view, config, isNew }: UpRun): Promise<void> {
+async function repairState({ options, run, view, config, isNew }: UpRun): Promise<void> {
   const { stack, log, signal } = run;
-  await reconcileFirst(stack, session, options.yes, (interruptedVms) => planBuild(run, config, interruptedVms));
+  await reconcileFirst(stack, run, options.yes, (interruptedVms) => planBuild(run, config, interruptedVms));
   await addOwnershipTags(view, { report: log.reconciled, signal, noteChange: () => log.noteChange() });
   if (isNew) await importEncryptedSecrets(stack, config, log.reconciled);
   const state = await view.state();
@@ -147,17 +146,19 @@ async function continueWithRoll(options: UpCommandOptions, previewed: RollOption
 }
 
 /** Applies the policies to the plan, and asks about everything that it would lose. */
-async function isAccepted({ options, session, run, config, found }: UpRun, planned: PlannedBuild): Promise<boolean> {
+async function isAccepted({ options, run, config, found }: UpRun, planned: PlannedBuild): Promise<boolean> {
   const { plan, first } = planned;
   requireCluster(plan);
   if (first && first.etcd !== 'runs' && options.empty !== true)
     await refuseOldDataDisks(run.stack, config, found, 'up');
   await enforceChangePolicies(run, plan);
-  await showValues(session, plan, !options.json);
-  return (
-    (await confirmLosses(session, await promptAboutLosses(run.stack, config, planned), options.yes)) &&
-    confirmUsersLosses(session, usersLosses(plan.changes), options.yes)
-  );
+  await showValues(run, plan, !options.json);
+  const ask = askIn(run, options.yes);
+  const ofVms = await promptAboutLosses(run.stack, config, planned);
+  if (ofVms !== undefined && options.yes) run.log.notice('cluster', `${ofVms} Confirmed with --yes.`);
+  if (ofVms !== undefined && !(await ask(ofVms))) return false;
+  const ofUser = promptAboutUsersLosses(usersLosses(plan.changes));
+  return ofUser === undefined || ask(ofUser);
 }
 
 /** First the new settings of the nodes, and then the whole stack, unless nothing is left for that update. */
@@ -219,22 +220,11 @@ async function reportResult(
   return upText(config.cluster.name, { isNew, hasChanged, differing }, situation);
 }
 
-async function confirmLosses(
-  { aside, log }: RunSession,
-  question: string | undefined,
-  yes?: boolean,
-): Promise<boolean> {
-  if (question === undefined) return true;
-  if (yes) log.notice('cluster', `${question} Confirmed with --yes.`);
-  return aside(() => agrees(question, 'yes', yes));
-}
-
 /** Without a terminal, only a loss of data needs `--yes`: each edit of a ConfigMap is a replacement. */
-async function confirmUsersLosses({ aside }: RunSession, losses: UsersLoss[], yes?: boolean): Promise<boolean> {
-  if (!losses.some((loss) => mayLoseData(loss) || canAsk())) return true;
+function promptAboutUsersLosses(losses: UsersLoss[]): string | undefined {
+  if (!losses.some((loss) => mayLoseData(loss) || canAsk())) return undefined;
   const actions = usersLossActions(losses).join(', and ');
-  const question = [...usersLossLines(losses), `Apply the changes, and ${actions}?`].join('\n');
-  return aside(() => agrees(question, 'yes', yes));
+  return [...usersLossLines(losses), `Apply the changes, and ${actions}?`].join('\n');
 }
 
 /** What `up` has done, and why the cluster does not run as usual, if that is so. */

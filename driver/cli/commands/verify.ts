@@ -3,10 +3,11 @@ import { published } from '@prox-ops/operations/runtime/findings/published';
 import { stepSettings } from '@prox-ops/operations/runtime/contract/settings';
 import { clusterChecks, runVerification } from '@prox-ops/operations/verify/verify';
 import { snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';
+import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
+import type { ExpectedCluster } from '@prox-ops/operations/verify/expected';
 import { sayResult } from '../../../tools/print';
 import { verifyHosts } from '../../plan/rules/hosts';
 import { ExitCode } from '../../run/exit';
-import { expectedCluster } from '../../features/verify/expected';
 import { comparedChecks } from '../../features/verify/machines';
 import { checksText } from '../../show/checks';
 import { openWithConfig, type CommonOptions } from './options';
@@ -17,6 +18,9 @@ import { type Verification, diagnosedReport, withoutApi } from '../../features/v
 import { checksJson } from '../../show/json';
 import { StackView } from '../../engine/view';
 import { diagnoseCluster } from '../../plan/drift/compare';
+import { planCluster } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import { kubeconfigClient, talosClient } from '../../engine/state/stateEntries';
 
 /** `prox-ops verify`: compares the cluster with the stack file and shows the source of each failure. Changes nothing. */
 export async function verifyCommand(options: CommonOptions): Promise<ExitCode> {
@@ -47,4 +51,36 @@ export async function verificationOf(
   const report = diagnosedReport(await runVerification(context, checks), diagnosis.causes);
   const [snapshot, state] = [await takeClusterSnapshot(cluster, context.settings, clock.now()), await view.state()];
   return { ...report, warnings: await verifyHosts({ stack, config, state, snapshot, machines: diagnosis }) };
+}
+
+/**
+ * The cluster that the stack file describes, with the certificates from the state.
+ * @param snapshotDirectory an absolute path.
+ */
+function expectedCluster(
+  config: StackConfig,
+  access: Pick<ClusterAccess, 'kubeconfig' | 'talosconfig'>,
+  snapshotDirectory: string,
+): ExpectedCluster {
+  const { nodes, endpoint } = planCluster(config);
+  const [kubernetes, talos] = [kubeconfigClient(access.kubeconfig).client, talosClient(access.talosconfig)];
+  const certificates = [
+    { what: "client certificate of the administrator's kubeconfig", base64: kubernetes.clientCertificate },
+    { what: "client certificate of the administrator's talosconfig", base64: talos.clientCertificate },
+    { what: 'Kubernetes CA', base64: kubernetes.caCertificate },
+    { what: 'Talos CA', base64: talos.caCertificate },
+  ];
+  return {
+    nodes,
+    endpoint,
+    snapshotDirectory,
+    backupDataDisks: config.proxmox.backupDataDisks,
+    // A kubeconfig may use a token instead of a client certificate.
+    certificates: certificates.flatMap(({ what, base64 }) => (base64 ? { what, pem: pem(base64) } : [])),
+    authorities: { kubernetes: pem(kubernetes.caCertificate), talos: pem(talos.caCertificate) },
+  };
+}
+
+function pem(base64: string): string {
+  return Buffer.from(base64, 'base64').toString('utf8');
 }

@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs';
 import { readLeaseRecord, type RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
-import { isHeld } from '@prox-ops/operations/preflight/rules/cluster/lease';
 import { tryRead, type UnreadFact, valueOf } from '@prox-ops/operations/runtime/read';
 import type { FindingWith, WayOut } from '@prox-ops/operations/runtime/findings/finding';
 import { command, commandAfter } from '@prox-ops/operations/runtime/findings/ways';
@@ -9,7 +8,7 @@ import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { proxmoxToken, savedEtcd } from '../../engine/access/access';
 import type { ReadableStack } from '../../engine/state/directRead';
-import { clusterPorts } from '../../engine/access/ports';
+import { clusterPorts, isActive } from '../../engine/access/ports';
 import type { StackState } from '../../engine/state/state';
 import { SECRETS_TYPE } from '../../engine/state/stateEntries';
 import { RecordFile } from '../../features/rebuild/record';
@@ -69,8 +68,7 @@ export async function readSituation(view: StackView, explains = true): Promise<S
   const trouble = await cluster.apiTrouble(controlPlanes.map(({ address }) => address));
   if (trouble === undefined) {
     const lease = await cluster.once(readLeaseRecord, cluster.session.kubernetes, config.rollout.leaseNamespace);
-    const { clock, deps } = clusterPorts(stack);
-    const isAtWork = isHeld(lease, clock.now(), (holder) => deps.processes.gone(holder));
+    const isAtWork = isActive(stack, lease);
     if (lease?.host !== undefined) return drainedHost(lease.host, lease);
     const unfinished = isAtWork ? undefined : halfRolled(namesInProgress(lease, state.halfReplacedNodes()));
     if (!unfinished) return undefined;

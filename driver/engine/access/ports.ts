@@ -2,6 +2,8 @@ import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import { OWN_RUN, realDeps } from '@prox-ops/operations/step/step';
+import { isHeld } from '@prox-ops/operations/preflight/rules/cluster/lease';
+import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import { portsOr } from '../../stack/ports';
 import { configWithoutCli, entriesWithoutCli, stateWithoutCli } from '../state/directRead';
 import { lockOwnerState } from '../locks/owner';
@@ -46,3 +48,9 @@ export const clusterPorts = portsOr({
   provideTalosctl: (): Promise<void> => provideTalosctl(),
 });
 export type ClusterPorts = ReturnType<typeof clusterPorts>;
+
+/** Whether the holder of the rollout lease is at work, as far as this machine can know. */
+export function isActive(stack: object, lease: RolloutLease | undefined): boolean {
+  const { clock, deps } = clusterPorts(stack);
+  return isHeld(lease, clock.now(), (holder) => deps.processes.gone(holder));
+}

@@ -47,8 +47,8 @@ interface SavedBackend {
 }
 
 /** Says where the state is, so that a later `pulumi login` does not lead to an empty stack. */
-export function backendText(url: string, environment = process.env): string {
-  const saved: SavedBackend = { url: withoutPassword(url), organization: environment[ORGANIZATION] };
+export function backendText(url: string): string {
+  const saved: SavedBackend = { url: withoutPassword(url), organization: process.env[ORGANIZATION] };
   return `${JSON.stringify(saved)}\n`;
 }
 

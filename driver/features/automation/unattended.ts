@@ -11,7 +11,7 @@ import { failureKey, clearAlarm, raiseAlarm } from './alarms';
 import type { PlannedFiles } from './applied/plannedFiles';
 import { missedWindow, noteFirstSeen, waitingText } from './waiting';
 import { StackNote } from '../../engine/state/stackNote';
-import { isActive, tryReadLease } from '../../rollout/common/lease';
+import { tryReadLease } from '../../rollout/common/lease';
 import { type Pause, pauseText, readPause } from '../../rollout/guards/pause';
 import { newRunId } from '../../run/actor';
 import { EVENT_VERSION, type RunFinishedEvent } from '../../run/events';
@@ -21,6 +21,7 @@ import type { RunSession } from '../../run/session';
 import { isUndelivered } from '../../show/notify/notifier';
 import { readStackFile } from '../../stack/stackFile';
 import { StackView } from '../../engine/view';
+import { isActive } from '../../engine/access/ports';
 
 /** The options of the command that an unattended run needs. */
 interface UnattendedOptions {

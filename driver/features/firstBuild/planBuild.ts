@@ -13,6 +13,7 @@ import { plannedFor, surveyBuild } from './survey';
 import type { InterruptedCreation } from '../../engine/vms/interruptedCreations';
 import { deletionFindings, readDeletions } from '../../plan/deletions';
 import { StackView } from '../../engine/view';
+import { bySeverity } from '../../run/publishedFindings';
 
 export interface PlannedBuild {
   plan: RollPlan;
@@ -34,21 +35,12 @@ export async function planBuild(
   interruptedVms: InterruptedCreation[] = [],
 ): Promise<PlannedBuild> {
   const view = new StackView(run.stack);
-  return (await view.state()).isBuilt()
-    ? planMore(run, config, interruptedVms)
-    : planFirst(run, view, config, interruptedVms);
-}
-
-async function planMore(
-  run: NodeUpdateOptions,
-  config: StackConfig,
-  interruptedVms: InterruptedCreation[],
-): Promise<PlannedBuild> {
+  if (!(await view.state()).isBuilt()) return planFirst(run, view, config, interruptedVms);
   const { plan, state, changes } = await planUp(run, config, interruptedVms);
   const corrected = await correctedWorkers(run, config, state, plan);
   if (corrected.length === 0) return { plan, state, changes };
   const renewed = await withNewVms(run, plan, corrected, state);
-  refuse(deletionFindings(renewed.deletions ?? [], interruptedVms).filter(({ severity }) => severity === 'blocker'));
+  refuse(bySeverity(deletionFindings(renewed.deletions ?? [], interruptedVms)).blockers);
   return { plan: renewed, state, changes };
 }
 

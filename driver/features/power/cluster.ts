@@ -21,6 +21,7 @@ import { causeFindings } from '@prox-ops/operations/diagnosis/gates';
 import { onHost } from '@prox-ops/operations/runtime/findings/ways';
 import { named } from '@prox-ops/operations/runtime/words';
 import { diagnoseIfPossible, warnOfCauses } from '../../rollout/guards/causes';
+import { bySeverity } from '../../run/publishedFindings';
 
 /** A run that needs only the stack file and these credentials. Those that are not known are empty. */
 export interface PowerRun extends Pick<RunSession, 'log' | 'runId' | 'holder'> {
@@ -43,11 +44,11 @@ export async function shutDownCluster(run: PowerRun, seconds: number): Promise<E
     talosconfig !== '' && method.recordWorkloads(),
   ]);
   warnOfCauses(run.log, causes.filter(outlastsStart));
-  const blockers = findings.filter(({ severity }) => severity === 'blocker');
+  const { blockers } = bySeverity(findings);
   const unbootable = blockers.flatMap(({ node }) => node ?? []);
   const nodes = unit.nodes.filter(({ name }) => !unbootable.includes(name));
   if (nodes.length === 0) throw new Blocked(refusalText(blockers));
-  const notice = (message: string): void => run.log.emit({ type: 'notice', subject: run.access.clusterName, message });
+  const notice = (message: string): void => run.log.notice(run.access.clusterName, message);
   const manualStart = manualStartNotice(machines);
   if (manualStart !== undefined) notice(manualStart);
   await changeAsUnit(run, { ...unit, nodes }, (one) => takeOutOfService([method.without(unbootable)], one));
@@ -133,12 +134,8 @@ async function startAroundCauses(run: PowerRun, method: ClusterPower, causes: Di
     command: 'start',
     changes: nodes.map((name) => ({ name })),
   });
-  const blockers = findings.filter(({ severity }) => severity === 'blocker');
-  warnOfCauses(
-    run.log,
-    [],
-    findings.filter((one) => !blockers.includes(one)),
-  );
+  const { blockers, warnings } = bySeverity(findings);
+  warnOfCauses(run.log, [], warnings);
   if (blockers.length === 0) return;
   const held = blockers.flatMap(({ node }) => node ?? []);
   if (causes.every(({ cause, node = '' }) => cause.kind !== 'vm stopped' || held.includes(node)))

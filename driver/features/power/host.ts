@@ -18,7 +18,7 @@ import { preflightReport } from '../../plan/preflightReport';
 import { absenceOf } from '../../plan/preflightRequest';
 import { readRolloutContext } from '../../plan/rolloutContext';
 import { cleanUpAfterCrash } from '../../rollout/cluster/rolloutStatus';
-import { isActive, isOtherRunActive, leaseIn, refuseDrainedHost, tryReadLease } from '../../rollout/common/lease';
+import { isOtherRunActive, leaseIn, refuseDrainedHost, tryReadLease } from '../../rollout/common/lease';
 import { stepOptions } from '../../rollout/node/procedureRun';
 import { inputsFromState, nodeInputs } from '../../rollout/node/runningNode';
 import type { NodeUpdateOptions } from '../../rollout/common/update';
@@ -31,6 +31,8 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { permissionsUpTo } from '../../plan/permissions';
 import { proxmoxOf } from '../../engine/access/clients';
 import { StackView } from '../../engine/view';
+import { bySeverity } from '../../run/publishedFindings';
+import { isActive } from '../../engine/access/ports';
 
 export interface HostPlan {
   /** The nodes whose VMs are on the host, in the order in which they leave. */
@@ -57,15 +59,8 @@ export async function readHostPlan(stack: Stack, host: string): Promise<HostPlan
   return { nodes, findings: [...report.blockers, ...report.warnings] };
 }
 
-export function bySeverity({ findings }: HostPlan): Record<'blockers' | 'warnings', Finding[]> {
-  return {
-    blockers: findings.filter(({ severity }) => severity === 'blocker'),
-    warnings: findings.filter(({ severity }) => severity === 'warning'),
-  };
-}
-
 export function hostPlanText(host: string, plan: HostPlan): string {
-  const { blockers, warnings } = bySeverity(plan);
+  const { blockers, warnings } = bySeverity(plan.findings);
   const nodes = plan.nodes.map(({ name, role }) => `${name} (${role})`);
   const lines = nodes.length === 0 ? [] : [`The drain of ${host} shuts down ${named(nodes, Infinity)}.`];
   const exception = warnings.length > 0 ? ', except as above' : '';
@@ -83,7 +78,7 @@ export async function drainHost(
   plan: HostPlan,
   ask: (question: string) => Promise<boolean> = () => Promise.resolve(true),
 ): Promise<ExitCode> {
-  const { blockers } = bySeverity(plan);
+  const { blockers } = bySeverity(plan.findings);
   if (blockers.length > 0)
     throw new StoppedBeforeChange(
       refusalText(blockers),

@@ -20,11 +20,10 @@ import { plannedDrive, plannedOptions } from '@prox-ops/operations/vmOptions/vmO
 import { hardwareOf, slotOfEntry } from '../../../config/nodes/placement';
 import type { StackConfig } from '../../../config/schema';
 import { oneLine } from '../machines/shown';
-import { changeBy, type ManualChange } from './manualChange';
+import { changeBy, type ManualChange, wayToKeep } from './manualChange';
 import type { LiveDisk } from './liveDisks';
 import type { Sides } from './sides';
 import { command, inSequence, onHost } from '@prox-ops/operations/runtime/findings/ways';
-import { wayToKeep } from './ways';
 import { isRecordedAsSafe } from '@prox-ops/operations/dataDisk/custody';
 
 /** What was done to the disks of a node and to their holders. No way out deletes a disk. */

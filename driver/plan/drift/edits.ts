@@ -11,11 +11,12 @@ import type { StackConfig } from '../../../config/schema';
 import { taintsOf } from '../../../config/values/taints';
 import type { StackState } from '../../engine/state/state';
 import { resizedDataDisks } from '../machines/compare';
-import { isSetByProxOps } from '../machines/configuration';
-import { settingChanges } from '../machines/settings';
+import { isSetByProxOps, differenceOf } from '../machines/configuration';
+import { settingChanges, changesWithStaged } from '../machines/settings';
 import { nextVm } from '../../../config/machines/vmHardware';
 import { currentSchematicId } from '../../engine/state/schematics';
 import { awaitingRestart, liveSchematic, type Sides } from './sides';
+import type { MachineDifference } from '../rollPlan';
 
 type Known = { config: StackConfig; state: Pick<StackState, 'ofNode' | 'resources'> };
 
@@ -123,4 +124,28 @@ function configurationEdits(
     const isThere = left && !left.some((one) => one.name.startsWith(name) || name.startsWith(one.name));
     return isThere ? { ...edit, awaits: 'record' } : edit;
   });
+}
+
+/**
+ * A node's edited Talos settings with their values, as a plan shows them.
+ * @param next its machine configuration. @param encrypted the values that the stack file has as secrets.
+ */
+export function editedValues(
+  { wanted: { name: node }, recorded, live }: Sides,
+  next: string | undefined,
+  edits: readonly NodeDifference[],
+  encrypted: string[],
+): MachineDifference[] {
+  const of = 'configuration';
+  const edited = edits.filter((one) => one.node === node && one.of === of);
+  const { configuration: active, stored = active } = live;
+  if (edited.length === 0 || !next || !active || !stored || !recorded.configuration) return [];
+  return changesWithStaged(
+    [documentsOf(active), documentsOf(stored)],
+    documentsOf(next),
+    documentsOf(recorded.configuration),
+  )
+    .filter(({ name }) => edited.some(({ setting }) => setting === name))
+    .map((change) => differenceOf(node, change, encrypted))
+    .map(({ setting, live: has, next: gets }) => ({ node, of, setting, live: has, next: gets }));
 }

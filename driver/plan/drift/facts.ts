@@ -9,18 +9,14 @@ import { savedEtcd, settingsOfSteps } from '../../engine/access/access';
 import { appliedVm } from '../../engine/vms/appliedVm';
 import { expiredOn } from '../../engine/access/expiry';
 import { ownCaCertificates } from '../../engine/state/owner';
-import { clusterPorts } from '../../engine/access/ports';
+import { clusterPorts, isActive } from '../../engine/access/ports';
 import type { StackState } from '../../engine/state/state';
 import { appliedConfiguration } from '../machines/compare';
 import { mappingsInList } from '../machines/documents';
 import { planPorts } from '../ports';
-import { readInstallations } from './installations';
-import type { StackView } from '../../engine/view';
-
-export interface StackAndState {
-  config: StackConfig;
-  state: StackState;
-}
+import type { StackView, StackAndState } from '../../engine/view';
+import type { ReadableStack } from '../../engine/state/directRead';
+import type { LoggedEvent } from '../../run/events';
 
 /** The facts about the nodes of the state. @throws CommandError without the cluster's credentials. */
 export async function readClusterFacts(
@@ -102,4 +98,41 @@ function etcdQuotaOf(state: StackState, members: Member[]): number | undefined {
     .flat()
     .map(Number)
     .find((bytes) => bytes > 0);
+}
+
+/**
+ * The Talos release that an unfinished upgrade has installed, by node. It is empty where the version is not known. The lease has
+ * it. Without the Kubernetes API, the event logs of this machine do.
+ */
+async function readInstallations(stack: ReadableStack, lists: Lists): Promise<Map<string, string>> {
+  const { kubernetes, lease } = lists;
+  if (!('value' in kubernetes))
+    return installationsIn(await planPorts(stack).readRecentEvents(stack.workspace.workDir, stack.name));
+  const [own, other] = [clusterPorts(stack).deps.processes.self(), lease?.process];
+  const isOwn = other?.host === own.host && other.pid === own.pid;
+  // Another run still waits for the machine.
+  if (!isOwn && isActive(stack, lease)) return new Map();
+  const begun = (lease?.inProgress ?? []).filter(({ installBoot }) => installBoot);
+  return new Map(begun.map(({ node, defaultEntry: entry }) => [node, entry && 'talos' in entry ? entry.talos : '']));
+}
+
+/** These outcomes leave an installation unfinished. */
+const OPEN = ['unfinished', 'refused', 'locked'];
+
+/** @param events oldest first. */
+function installationsIn(events: readonly LoggedEvent[]): Map<string, string> {
+  const installed = new Map<string, string>();
+  const pulled = new Set<string>();
+  let upgrades: { name: string; to: string }[] = [];
+  for (const event of events) {
+    if (event.type === 'run.started') upgrades = event.nodes.filter(({ actions }) => actions?.includes('upgrade'));
+    if (event.type === 'node.finished' && !OPEN.includes(event.outcome)) installed.delete(event.node);
+    if (event.type === 'node.started') pulled.delete(event.node);
+    if (event.type !== 'phase.started') continue;
+    // A node may have several changes in one run. Only its upgrade pulls an image first.
+    if (event.phase === 'pull') pulled.add(event.node);
+    const { to } = upgrades.find(({ name }) => name === event.node) ?? {};
+    if (to !== undefined && event.phase === 'change' && pulled.has(event.node)) installed.set(event.node, to);
+  }
+  return installed;
 }

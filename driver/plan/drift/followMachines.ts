@@ -5,6 +5,7 @@ import { isPermanent } from '@prox-ops/operations/methods/settings/permanent';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import {
   type Difference,
   methodOf,
@@ -14,7 +15,7 @@ import {
 } from '../../../config/planner/differences';
 import { topProperty } from '../../../config/planner/vmProperties';
 import { mappingsInList } from '../machines/documents';
-import { isMapping, mapping } from '../../../config/reading/values';
+import { mapping } from '../../../config/reading/values';
 import { isTouched, type ResourceChange } from '../../engine/pulumi/changes';
 import { CONFIGURATION_TYPE, VM_TYPE } from '../../engine/state/state';
 import { type PlannedNode, releaseInPreview } from '../rollPlan';
@@ -171,15 +172,6 @@ function withLiveVm(node: PlannedNode, { sides: { recorded, live }, undone, reso
     differences.push({ kind: 'vm', path: `${property}.${key}`, method: 'restart', sizes });
   }
   return isDeepStrictEqual(liveVm, {}) ? node : { ...node, differences, liveVm };
-}
-
-/** The arguments of the program. Each block of a VM's inputs lists the keys that the provider has added. */
-function withoutDefaults(inputs: unknown): unknown {
-  if (Array.isArray(inputs)) return inputs.map(withoutDefaults);
-  if (!isMapping(inputs)) return inputs;
-  const added = ['__defaults', inputs['__defaults']].flat();
-  const given = Object.entries(inputs).filter(([key]) => !added.includes(key));
-  return Object.fromEntries(given.map(([key, value]) => [key, withoutDefaults(value)]));
 }
 
 /** Another storage needs a new VM, unless the system disk is already on it. */

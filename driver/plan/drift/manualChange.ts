@@ -1,8 +1,8 @@
 import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
-import type { FindingWith, Ways } from '@prox-ops/operations/runtime/findings/finding';
+import type { FindingWith, Ways, StackEdit, WayOut } from '@prox-ops/operations/runtime/findings/finding';
 import type { BlockerCode } from '@prox-ops/operations/runtime/findings/findingCodes';
 import { aboutSetting } from '@prox-ops/operations/runtime/findings/subject';
-import { choiceOf } from '@prox-ops/operations/runtime/findings/ways';
+import { choiceOf, command } from '@prox-ops/operations/runtime/findings/ways';
 import { type ActionId, ACTIONS } from './actions';
 
 /** The finding about a change that was made outside of prox-ops. It is a warning until a plan would undo it. */
@@ -51,4 +51,18 @@ export function valuesText({ node, of, setting, found, wanted }: NodeDifference)
   if (of === 'release')
     return `${node} runs ${setting === 'talos' ? 'Talos' : 'Kubernetes'} ${found}, but the stack file ${file}`;
   return `${node} has ${found === undefined ? `no ${setting}` : `${setting}: ${found}`}, but the stack file ${file}`;
+}
+
+/** A rollout with the node on its present host, before it gets another one. @param purpose follows "To". */
+export function firstOn(node: string, host: string, purpose: string, ...flags: string[]): WayOut {
+  const key = `nodes.${node}.host`;
+  return {
+    ...command(`${purpose} first, set ${key}: ${host}, and run`, 'roll', ...flags),
+    edits: [{ key, value: host }],
+  };
+}
+
+/** The next rollout records the edit, and restarts the node if the change waits for that. */
+export function wayToKeep(how: string, edits?: StackEdit[]): WayOut {
+  return { text: `To keep it, ${how}`, ...(edits && { edits, command: ['prox-ops', 'roll'] }) };
 }

@@ -18,11 +18,10 @@ import { compareVm } from '../machines/vm';
 import { actionFor } from './actions';
 import { manualClones } from './clones';
 import { wayToDetach, manualDiskChanges } from './disks';
-import { changeBy, FIRST_MAC, type ManualChange, manualChange } from './manualChange';
+import { changeBy, FIRST_MAC, type ManualChange, manualChange, wayToKeep } from './manualChange';
 import { type ObservedNode, liveSchematic, type Sides } from './sides';
 import { manualVmChanges } from './vmState';
 import { command, onHost } from '@prox-ops/operations/runtime/findings/ways';
-import { wayToKeep } from './ways';
 import { tagChange } from './tags';
 
 /*

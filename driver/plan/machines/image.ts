@@ -1,12 +1,12 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { presentName } from '../../../config/nodes/conditions';
 import { hasSecureBoot, isPrivateExtension, ownImageOf, type ImageKey } from '../../../config/nodes/images';
-import { mapping, valueAt, type Mapping } from '../../../config/reading/values';
+import { mapping, valueAt, type Mapping, listOf } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { variantExtensions } from '../../../config/nodes/variants';
-import { isOfficialExtension } from './officialExtensions';
 import { oneLine, withoutSecrets } from './shown';
 
 export interface LiveImage {
@@ -17,8 +17,6 @@ export interface LiveImage {
   /** The other parts of its schematic. */
   customization?: Mapping;
   secureBoot?: boolean;
-  /** Its boot loader takes the kernel arguments from the image. */
-  bootedWithUki?: boolean;
 }
 
 /** The image factory writes the schematic into its images. Others only list their extensions, without the publisher. */
@@ -40,7 +38,6 @@ export async function readImage(talos: Pick<TalosCli, 'specs'>, address: string)
     kernelArgs: (extraKernelArgs as string[] | undefined) ?? [],
     customization,
     secureBoot: security?.['secureBoot'] === true,
-    bootedWithUki: security?.['bootedWithUKI'] === true,
   };
 }
 
@@ -81,4 +78,39 @@ function compareContents(
     const toKeep = `add to talos.${setting}.${variant}: ${missing}${orOwn}`;
     return [{ setting, live: was, next: will, vanishes: true, isIntended, toKeep }];
   });
+}
+
+/** The names in github.com/siderolabs/extensions. Their manifests name a maker or a contributor as the author. */
+const OFFICIAL =
+  `amazon-ena amd-ucode amdgpu binfmt-misc bird2 bnx2-bnx2x btrfs chelsio-drivers chelsio-firmware cloudflared crun
+  ctr drbd dvb-cx23885 dvb-m88ds3103 ecr-credential-provider fuse3 gasket-driver glibc gvisor gvisor-debug hailort
+  i915 intel-ice-firmware intel-npu intel-ucode iscsi-tools kata-containers lldpd mdadm mei metal-agent nebula
+  netbird newt nfs-utils nfsd nut-client nvme-cli qemu-guest-agent qlogic-firmware realtek-firmware soci-snapshotter
+  spin stargz-snapshotter tailscale tenstorrent thunderbolt uinput usb-modem-drivers util-linux-tools
+  v4l-uvc-drivers vmtoolsd-guest-agent wasmedge xe xen-guest-agent youki zerotier zfs`.split(/\s+/);
+
+/** For an image that has no schematic, which would say so. */
+function isOfficialExtension(name: string, author: string): boolean {
+  return author.includes('Sidero') || OFFICIAL.includes(name) || /^(nonfree-kmod-)?nvidia[\w-]*$/.test(name);
+}
+
+/** The platform decides this as well, so another argument can have the same effect. `renamedNics` compares the names. */
+const NAMES_NICS = /^-?net\.ifnames\b/;
+
+/**
+ * Whether a machine has what a schematic describes, whatever the id of its image is. The id also depends on the order of the
+ * extensions, and an image that no factory has built has none.
+ */
+export function hasContentsOf(live: LiveImage | undefined, schematic: string | undefined): boolean {
+  if (!live || schematic === undefined) return false;
+  const { systemExtensions, extraKernelArgs, ...customization } = mapping(documentsOf(schematic)[0]?.['customization']);
+  const relevant = (args: unknown[]): unknown[] => args.filter((one) => !NAMES_NICS.test(String(one)));
+  return isDeepStrictEqual(
+    [live.extensions, relevant(live.kernelArgs), live.customization ?? {}],
+    [
+      listOf(valueAt(systemExtensions, ['officialExtensions'])).toSorted(),
+      relevant(listOf(extraKernelArgs)),
+      customization,
+    ],
+  );
 }

@@ -5,6 +5,10 @@ import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { concerns, aboutSetting } from '@prox-ops/operations/runtime/findings/subject';
 import { lostSettingFindings } from '@prox-ops/operations/preflight/rules/proxmox/lostSettings';
 import { type NodeEdit, placementFindings } from '@prox-ops/operations/preflight/rules/pods/placement';
+import { type TalosCli, TalosError } from '@prox-ops/operations/clients/talos';
+import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
+import { withRetry } from '@prox-ops/operations/node/unlessDown';
+import { onError } from '@prox-ops/operations/runtime/errors';
 import { type NodePlan, planCluster } from '../../../config/plan';
 import { differencesOfKind } from '../../../config/planner/differences';
 import { topProperty } from '../../../config/planner/vmProperties';
@@ -19,13 +23,13 @@ import { isEncrypted } from '../../stack/talosCheck';
 import type { MachineDifference, PlannedNode, RollPlan } from '../rollPlan';
 import { kubernetesIn, type RolloutContext } from '../rolloutContext';
 import { changesSettings } from '../../../config/planner/change';
-import { readingOf } from './reading';
 import {
   appliedConfiguration,
   compareMachine,
   type Renewal,
   resizedDataDisks,
   type ComparisonSources,
+  type MachineReading,
 } from './compare';
 import { renamedNics, type NicChange, type NicSources } from './nicNames';
 import { differencesFromPeers } from './peers';
@@ -33,6 +37,8 @@ import { configurationsOf, NEW_SCHEMATIC, withPlaintexts } from './render';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { unanswered } from '../unanswered';
 import { proxmoxOf, talosIn } from '../../engine/access/clients';
+import type { Sides } from '../drift/sides';
+import { readImage } from './image';
 
 interface MachineReport {
   differences: MachineDifference[];
@@ -173,4 +179,37 @@ async function sourcesOf(
   const schematicText: ComparisonSources['schematicText'] = (id) => schematicTextOf(state, id);
   const encrypted = [...plaintexts.values()];
   return { config, state, causes, proxmox, talos, kubernetes, nextConfiguration, schematicText, encrypted };
+}
+
+/** Why the machine or the VM of a node was not read. */
+interface UnreadParts {
+  unread?: string | undefined;
+  unreadVm?: string | undefined;
+}
+
+/**
+ * What the comparison of the cluster has read of a node, and the contents of its image if it gets another one.
+ * @param sides undefined for a node that has never joined. @param answers false for a machine that is known to be down.
+ */
+export async function readingOf(
+  talos: Pick<TalosCli, 'specs'>,
+  sides: Pick<Sides, 'live' | 'recorded'> | undefined,
+  gets: Renewal,
+  answers: boolean,
+): Promise<MachineReading & UnreadParts> {
+  if (!sides) return {};
+  const { configuration, stored, image, options, mismatches = [], vmTrouble } = sides.live;
+  // Another VM has its own findings.
+  const ofVm = {
+    options: mismatches.length === 0 ? options : undefined,
+    unreadVm: gets === 'vm' && !options ? vmTrouble : undefined,
+  };
+  if (!answers) return { ...ofVm, unread: 'a node that is not Ready' };
+  if (configuration === undefined && image && 'trouble' in image) return { ...ofVm, unread: image.trouble };
+  const read = { ...ofVm, configuration, stored };
+  if (gets === 'configuration') return read;
+  return withRetry(() => readImage(talos, sides.recorded.node.address)).then(
+    (contents) => ({ ...read, image: contents }),
+    onError([TalosError, UnexpectedOutput], ({ message }) => ({ ...read, unread: message })),
+  );
 }

@@ -7,15 +7,15 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { planCluster } from '../../../config/plan';
 import { listOf, mapping } from '../../../config/reading/values';
-import type { StackConfig } from '../../../config/schema';
 import { DATA_DISK_TYPE, type StackState } from '../../engine/state/state';
 import { lastVm } from '../../engine/vms/appliedVm';
-import { firstOn } from '../drift/ways';
+import { firstOn } from '../drift/manualChange';
 import type { PlannedNode } from '../rollPlan';
 import { recordedNodes } from '../renamedNodes';
 import { howToRestoreDisk } from '@prox-ops/operations/storage/acceptance';
 import { isRecordedAsSafe } from '@prox-ops/operations/dataDisk/custody';
 import { planKeepsDisk } from '@prox-ops/operations/preflight/rules/storage/plannedFate';
+import type { StackAndState } from '../../engine/view';
 
 const { warning } = findingsAbout('storage');
 
@@ -25,7 +25,7 @@ const { warning } = findingsAbout('storage');
  */
 export function leftDiskFindings(
   nodes: Pick<PlannedNode, 'name' | 'action' | 'isVmGone' | 'dataDisk'>[],
-  { config, state }: { config: StackConfig; state: StackState },
+  { config, state }: StackAndState,
   storages: ProxmoxSite['storages'],
 ): Finding[] {
   const owners = recordedNodes(state).filter(({ name }) =>

@@ -12,7 +12,7 @@ import { command, inSequence, onHost, person } from '@prox-ops/operations/runtim
 import { GIB } from '@prox-ops/operations/runtime/sizes';
 import { furtherStorages } from './leftDisks';
 import type { PlannedNode } from '../rollPlan';
-import type { RolloutContext } from '../rolloutContext';
+import type { StackAndState } from '../../engine/view';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -24,7 +24,7 @@ export async function strandedDiskFindings(
   api: Api,
   site: ProxmoxSite,
   nodes: PlannedNode[],
-  { config, state }: Pick<RolloutContext, 'config' | 'state'>,
+  { config, state }: StackAndState,
 ): Promise<Finding[]> {
   const lost = nodes.filter(({ isVmGone, vmHost }) => isVmGone && !site.hosts.some(({ name }) => name === vmHost));
   if (lost.length === 0) return [];

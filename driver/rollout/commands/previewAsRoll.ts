@@ -4,11 +4,12 @@ import type { PlanOptions } from '../../../config/planner/planner';
 import { heldNodes } from '../../../config/releases/held';
 import { preflightRequest } from '../../plan/preflightRequest';
 import { readPlan, type FullPlan } from '../../plan/readPlan';
-import { namesInProgress, stillRequested, unfinishedOfBatch } from '../methods/nodesInProgress';
+import { stillRequested, unfinishedOfBatch } from '../methods/nodesInProgress';
 import { planRoll, type RollPlan } from '../../plan/rollPlan';
 import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
 import { leaseIn, tryReadLease } from '../common/lease';
 import type { StackView } from '../../engine/view';
+import { namesInProgress } from '../common/namesInProgress';
 
 /** @param acceptUsedIds the run first removes the VMs whose creation was interrupted. */
 type Preview = (replace: string[], acceptUsedIds: boolean) => Promise<RollPlan>;

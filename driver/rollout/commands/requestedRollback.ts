@@ -17,7 +17,7 @@ import { oppositeOf, type RunningRelease, slotOf, slotWith } from '../../../conf
 import type { StackConfig } from '../../../config/schema';
 import type { StackState } from '../../engine/state/state';
 import { templatesOf, withPreview } from '../common/prepare';
-import { type WayBack, wayBackTo } from '../methods/previousSlot';
+import { type WayBack, wayBackTo, noWayBack, talosRollback } from '../methods/wayBack';
 import { wantedSchematics } from '../../engine/state/schematics';
 import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
 import { readPlan } from '../../plan/readPlan';
@@ -33,12 +33,10 @@ import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { refuse, requirePreflight } from '../guards/blockers';
 import { readLease } from '../common/lease';
 import { Replacement } from '../methods/replace';
-import { keptLines } from '../common/outcome';
 import { forRollback, rollBack } from '../methods/rollback';
 import { stepOptions } from '../node/procedureRun';
 import { nodeInputs, type RunningNode, runningNode, runningUnlessDown } from '../node/runningNode';
 import type { NodeUpdateOptions } from '../common/update';
-import { noWayBack, talosRollback } from '../methods/wayBack';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { recordInState } from '../methods/recordInState';
 import { permissionsUpTo } from '../../plan/permissions';
@@ -46,7 +44,8 @@ import { doubtText } from '../../engine/vms/interruptedCreations';
 import { askAboutNodes } from '../../plan/deletions';
 import { runProposal } from './frame';
 import { findingsOfPlan } from '../../plan/drift/inTheWay';
-import { StackView } from '../../engine/view';
+import { StackView, type StackAndState } from '../../engine/view';
+import { keptLines } from '../../plan/heldNodes';
 
 /** Gives a node the release that it ran before. Call `reconcile` first. @throws Blocked; then nothing was changed. */
 export async function rollBackOnRequest(
@@ -226,7 +225,7 @@ async function isNewVmWorse(view: StackView<Stack>, back: PlannedNode, config: S
 /** If Proxmox does not answer, the preflight of the replacement says so. */
 async function withOwnDrawbacks(
   stack: NodeUpdateOptions['stack'],
-  known: { config: StackConfig; state: StackState },
+  known: StackAndState,
   node: PlannedNode,
 ): Promise<PlannedNode> {
   const vmId = node.oldVmId ?? node.vmId;

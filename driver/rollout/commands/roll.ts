@@ -10,15 +10,13 @@ import { Deadline } from '../common/deadline';
 import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { refuseFailedReleases } from '../../plan/failedReleases';
 import { leaseIn } from '../common/lease';
-import { copyableNodes, linkableNodes } from '../methods/linkedClones';
+import { copyableNodes, linkableNodes } from '../methods/diskCopies';
 import type { FullPlan } from '../../plan/readPlan';
-import { namesInProgress } from '../methods/nodesInProgress';
 import { outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
 import { Continuation } from './continuation';
 import { confirmRun, type Proposal } from './frame';
-import { unlessIncomplete } from './incomplete';
+import { unlessIncomplete, rollOut } from './rollOut';
 import { planAsRoll } from './previewAsRoll';
-import { rollOut } from './rollOut';
 import { plannedComponents } from '../cluster/talosManifests';
 import type { RollOptions } from '../common/update';
 import { configureBlocked, configureFirst, urgentConfigurations } from '../cluster/urgentConfigurations';
@@ -29,6 +27,7 @@ import { usersLosses } from '../../engine/state/usersResources';
 import { blockWithoutLease, warnOfCauses } from '../guards/causes';
 import { finishBeforeAdoption, finishOnly, removeInterruptedVms, revertSettings } from './leftovers';
 import { readPass, type Next, type Pass, type Request } from './rollPass';
+import { namesInProgress } from '../common/namesInProgress';
 
 /**
  * Replaces every node that differs from the stack file, one after the other, or several workers at a time with

@@ -8,13 +8,13 @@ import { connectKubernetes } from '../../engine/access/access';
 import { isUsersChange } from '../../engine/pulumi/changes';
 import { UpdateError } from '../../engine/pulumi/engine';
 import { hasLeftOnlyLeftovers } from '../../plan/deletions';
-import { nodesLeftOut } from '../../plan/rollPlan';
+import { nodesLeftOut, type PlannedNode } from '../../plan/rollPlan';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { whyNotDone } from '../guards/inEffect';
 import { pullKubernetesImages } from '../methods/kubernetesImages';
 import { isLeaseHeldByAnotherRun } from '../common/lease';
 import { resumeNodesInProgress } from '../methods/nodesInProgress';
-import { updateRecorded } from '../methods/recordAtOnce';
+import { updateRecorded } from '../methods/recordInState';
 import { outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
 import { prepareFor } from '../common/prepare';
 import { RolloutStatus } from '../cluster/rolloutStatus';
@@ -22,9 +22,12 @@ import { hasOutdatedComponents, updateComponents } from '../cluster/talosManifes
 import { applyUpdate, type RollOptions } from '../common/update';
 import { refuseOtherProgram } from '../guards/otherProgram';
 import { prepareSkip, type SkipUpdate } from '../common/lastUpdate';
-import { unlessIncomplete } from './incomplete';
 import { type NodeRollout, paused, rollNodes } from './rollNodes';
 import { recordOf } from '../../run/record';
+import { heldNodes } from '../../../config/releases/held';
+import { isSameRelease } from '../../../config/releases/slots';
+import { rolledBackText } from '../../plan/failedReleases';
+import { heldLines } from '../../plan/heldNodes';
 
 interface Rollout extends NodeRollout {
   kubernetes: Kubernetes;
@@ -106,15 +109,11 @@ async function resumeNodes(rollout: Rollout): Promise<Result | undefined> {
 
 /** An update of the whole stack does that, too. */
 async function finishRecorded(rollout: Rollout): Promise<undefined> {
-  const { options } = rollout;
-  if (!options.awaitingUpdate?.size || (hasAllNodes(rollout) && needsWholeUpdate(rollout))) return;
+  const { options, plan } = rollout;
+  if (!options.awaitingUpdate?.size || (nodesLeftOut(plan).length === 0 && needsWholeUpdate(rollout))) return;
   if (await rollout.skipUpdate(options.awaitingUpdate)) return;
   refuseOtherProgram(options, 'its last changes', 'roll');
   await updateRecorded(options);
-}
-
-function hasAllNodes({ plan }: Rollout): boolean {
-  return nodesLeftOut(plan).length === 0;
 }
 
 /** The state may have forgotten dependencies because of a removed node, or those of the user's resources on a changed one. */
@@ -127,7 +126,7 @@ function needsWholeUpdate({ plan, nodes }: Rollout): boolean {
 async function applyRemainingChanges(rollout: Rollout): Promise<Result | undefined> {
   const { options, plan, deadline } = rollout;
   const { stack, signal } = options;
-  if (!hasAllNodes(rollout)) return undefined;
+  if (nodesLeftOut(plan).length > 0) return undefined;
   const pause = await options.whyPaused?.();
   if ((pause !== undefined || deadline.isOver()) && (plan.remaining.length > 0 || (await hasOutdatedComponents(stack))))
     return pause === undefined ? outOfTime(deadline.outOfTime([], true)) : paused('its last changes', pause, rollout);
@@ -154,4 +153,29 @@ async function checkEffect({ options, plan, nodes }: Rollout): Promise<Result | 
 async function nameUnready({ options: { log }, nodes, kubernetes }: Rollout): Promise<undefined> {
   const text = nodes.length > 0 ? await readUnreadyText(kubernetes).catch(() => undefined) : undefined;
   if (text !== undefined) log.notice('workloads', `${text}.`);
+}
+
+/**
+ * The result of a run without a failure, if it leaves a node of its selection on an older release. An owner may want that. But
+ * if a rollback is the reason, the release has not arrived, and a job that is tried again must not succeed.
+ * @param changed a node that the run has repaired or changed on its older release fails nothing.
+ */
+export function unlessIncomplete(
+  result: Result,
+  { nodes, role, failedReleases = [] }: Pick<RollOptions, 'nodes' | 'role' | 'failedReleases'>,
+  config: StackConfig,
+  changed: PlannedNode[],
+): Result {
+  const held = heldNodes(config).filter(
+    (name) => (nodes?.includes(name) ?? true) && [undefined, config.nodes[name]?.role].includes(role),
+  );
+  if (held.length === 0) return result;
+  const untouched = held.filter((name) => !changed.some((node) => node.name === name));
+  const active = config.releases[config.releases.active];
+  const failed = failedReleases.filter((one) => untouched.includes(one.node) && isSameRelease(one, active));
+  return {
+    outcome: 'incomplete',
+    exitCode: failed.length > 0 ? ExitCode.blocked : ExitCode.ok,
+    message: [...failed.map(rolledBackText), ...heldLines(held), result.message].filter(Boolean).join('\n'),
+  };
 }

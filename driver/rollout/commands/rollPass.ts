@@ -12,7 +12,6 @@ import { stackConfig } from '../../stack/stackFile';
 import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { updateDigest } from '../common/lastUpdate';
 import { leaseIn } from '../common/lease';
-import { namesInProgress } from '../methods/nodesInProgress';
 import type { Result } from '../common/outcome';
 import { withPreview } from '../common/prepare';
 import { contextOf, type RollOptions } from '../common/update';
@@ -20,6 +19,7 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { addOwnershipTags } from '../../engine/repairs/ownershipTags';
 import { previewAsRoll } from './previewAsRoll';
 import { StackView } from '../../engine/view';
+import { namesInProgress } from '../common/namesInProgress';
 
 export interface Request extends RollOptions {
   /** The time limit counts from there, also if the run plans again. */

@@ -1,5 +1,4 @@
 import { readLeaseRecord, type RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
-import { isHeld } from '@prox-ops/operations/preflight/rules/cluster/lease';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { connectKubernetes } from '../../engine/access/access';
@@ -7,7 +6,7 @@ import { kubernetesIn, type RolloutContext } from '../../plan/rolloutContext';
 import { Blocked } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import type { ReadableStack } from '../../engine/state/directRead';
-import { clusterPorts } from '../../engine/access/ports';
+import { isActive } from '../../engine/access/ports';
 import { messageOf } from '@prox-ops/operations/runtime/errors';
 
 /**
@@ -33,12 +32,6 @@ export async function readLease(stack: ReadableStack): Promise<RolloutLease | un
 /** The rollout lease when the plan was made. Undefined also when the cluster did not answer. */
 export function leaseIn(context: Pick<RolloutContext, 'snapshot'>): RolloutLease | undefined {
   return kubernetesIn(context)?.lease;
-}
-
-/** Whether its holder is at work, as far as this machine can know. */
-export function isActive(stack: Stack, lease: RolloutLease | undefined): boolean {
-  const { clock, deps } = clusterPorts(stack);
-  return isHeld(lease, clock.now(), (holder) => deps.processes.gone(holder));
 }
 
 /** A run. A plan has no id. */

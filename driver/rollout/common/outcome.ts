@@ -1,6 +1,5 @@
 import type { Ending } from '@prox-ops/operations/procedure/changeNodes';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
-import { named } from '@prox-ops/operations/runtime/words';
 import type { RunEvent } from '../../run/events';
 import { CommandError, ExitCode, StoppedBeforeChange, withExtent } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
@@ -53,13 +52,4 @@ export function afterSettings(exitCode: ExitCode, name: string, done: number, co
   if (exitCode === ExitCode.restored)
     return `${name} has its previous settings again, and ${others}. Fix the cause, then run ${proxOps(command)}`;
   return `${name} keeps its settings, and ${others}. To continue: ${proxOps(command)}`;
-}
-
-/** For nodes whose `release` names the other slot. */
-export function keptLines(names: string[] = []): string[] {
-  if (names.length === 0) return [];
-  const [node, command] = names.length === 1 ? ['it', names[0]] : ['one of them', 'NODE'];
-  return [
-    `The stack file keeps ${named(names)} on the inactive release. To let ${node} follow the active release: ${proxOps(`rollback ${command} --clear`)}`,
-  ];
 }

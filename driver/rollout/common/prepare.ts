@@ -1,9 +1,15 @@
 import { partition } from 'es-toolkit/array/partition';
+import { ended } from '@prox-ops/operations/runtime/words';
+import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
+import { swapAndStart } from '@prox-ops/operations/vm/ownSystemDisk';
 import { isOnlyDeleted, type RollPlan } from '../../plan/rollPlan';
 import { recordVms } from '../../engine/repairs/repairs';
-import { GUARD_TYPE, IMAGE_TYPE, SCHEMATIC_TYPE, VM_TYPE } from '../../engine/state/state';
-import { detachLinkedClones } from './detachClones';
+import { GUARD_TYPE, IMAGE_TYPE, SCHEMATIC_TYPE, VM_TYPE, readState } from '../../engine/state/state';
 import { applyUpdate, type NodeUpdateOptions } from './update';
+import { proxmoxOf } from '../../engine/access/clients';
+import { recordDiskCopies } from '../../engine/repairs/diskCopies';
+import { CommandError, messageOf } from '../../run/exit';
+import { nodeOfResource } from '../../run/urn';
 
 /** Adds the URNs that the plan's preview deletes to the options for the updates of its run. */
 export function withPreview<T extends NodeUpdateOptions>(options: T, { changes }: Pick<RollPlan, 'changes'>): T {
@@ -39,4 +45,41 @@ export function templatesOf({ prepare }: Pick<RollPlan, 'prepare'>): Pick<RollPl
     prepare: prepare.filter(({ type }) => [SCHEMATIC_TYPE, IMAGE_TYPE, VM_TYPE, GUARD_TYPE].includes(type)),
     nodes: [],
   };
+}
+
+interface VmInputs {
+  name: string;
+  vmId: number;
+  nodeName: string;
+  tags?: string[];
+  clone?: { vmId: number };
+  disks?: { interface: string; size: number; datastoreId: string }[];
+}
+
+/**
+ * A killed run can leave a new VM that still awaits its system disk. Proxmox does not delete the template of such a linked
+ * clone, and the VM's next update comes too late. So the VM gets its disk before `prepare` replaces that template.
+ * @throws CommandError.
+ */
+async function detachLinkedClones({ stack, log }: NodeUpdateOptions, prepare: RollPlan['prepare']): Promise<void> {
+  const templateIds = prepare
+    .filter((change) => change.type === VM_TYPE && (change.ops.includes('replace') || isOnlyDeleted(change)))
+    .map(({ before }) => before?.vmId);
+  if (templateIds.length === 0) return;
+  for (const { type, urn, parent, inputs, pendingReplacement } of (await readState(stack)).resources()) {
+    if (type !== VM_TYPE || pendingReplacement) continue;
+    const { name, vmId, nodeName: host, tags = [], clone, disks: [system] = [] } = inputs as unknown as VmInputs;
+    if (!system || !clone || !tags.includes(AWAITS_DISK) || !templateIds.includes(clone.vmId)) continue;
+    const node = nodeOfResource(urn, parent) ?? name;
+    const disk = { interface: system.interface, size: system.size, storage: system.datastoreId };
+    log.progress(`giving its new VM its own system disk, so that the template ${clone.vmId} can be deleted`, node);
+    try {
+      await swapAndStart((await proxmoxOf(stack)).writer, { name, vmId, host, templateVmId: clone.vmId, disk });
+    } catch (error) {
+      throw new CommandError(
+        `The template ${clone.vmId} cannot be deleted, because the new VM of ${node} is its linked clone, and could not get its own system disk. ${ended(messageOf(error))}`,
+      );
+    }
+    await recordDiskCopies(stack, { report: log.reconciled });
+  }
 }

@@ -1,9 +1,15 @@
 import type { NodeInRun, RunContext } from '@prox-ops/operations/runtime/contract/runContext';
-import type { Stack } from '@pulumi/pulumi/automation';
+import type { Stack, EngineEvent } from '@pulumi/pulumi/automation';
+import { HOOK_PROGRESS } from '@prox-ops/operations/runtime/contract/progress';
 import { planCluster } from '../../../config/plan';
 import { narrowsTo } from '../../../config/run/narrowing';
-import { type Consents, type Permissions, update, type UpdateOptions } from '../../engine/pulumi/engine';
-import { hookProgressIn } from '../../engine/pulumi/hookProgress';
+import {
+  type Consents,
+  type Permissions,
+  update,
+  type UpdateOptions,
+  withoutColourCodes,
+} from '../../engine/pulumi/engine';
 import { recordInstalledAddOns } from '../../engine/repairs/installedAddOns';
 import { loosenDependencies } from '../../engine/repairs/repairs';
 import type { StackState } from '../../engine/state/state';
@@ -205,4 +211,10 @@ async function acceptedTargets(
   });
   if (loosened.size > 0) await loosenDependencies(stack, loosened, { report: log.reconciled });
   return accepted.targets;
+}
+
+/** What a hook of the program reports while it waits, such as for the image factory. */
+export function hookProgressIn({ diagnosticEvent }: EngineEvent): string | undefined {
+  const message = withoutColourCodes(diagnosticEvent?.message ?? '');
+  return message.startsWith(HOOK_PROGRESS) ? message.slice(HOOK_PROGRESS.length) : undefined;
 }

@@ -8,7 +8,7 @@ import { type BuildCommand, RULES } from '../../plan/rules/rules';
 import { tokenFindings } from '../../plan/rules/token';
 import { waitingFor } from '../../run/activity';
 import { Blocked } from '../../run/exit';
-import { preflightEvent } from '../../run/publishedFindings';
+import { preflightEvent, bySeverity } from '../../run/publishedFindings';
 import type { NodeUpdateOptions } from '../common/update';
 import { refusalText } from '../../show/findings';
 import type { StackView } from '../../engine/view';
@@ -56,8 +56,7 @@ export async function refuseBeforePreview(
 ): Promise<void> {
   for (const { beforePreview } of RULES) {
     if (!beforePreview?.commands.includes(command)) continue;
-    const findings = await beforePreview.find(view);
-    refuse(findings.filter(({ severity }) => severity === 'blocker'));
+    refuse(bySeverity(await beforePreview.find(view)).blockers);
   }
 }
 

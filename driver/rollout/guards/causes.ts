@@ -6,7 +6,7 @@ import type { ReadableStack } from '../../engine/state/directRead';
 import { type Comparison, diagnoseCluster } from '../../plan/drift/compare';
 import { CommandError } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
-import { preflightEvent } from '../../run/publishedFindings';
+import { preflightEvent, bySeverity } from '../../run/publishedFindings';
 import { refusalText } from '../../show/findings';
 import { stackConfig } from '../../stack/stackFile';
 import { refuse } from './blockers';
@@ -41,7 +41,7 @@ export async function refuseCauses(
     lacksApi: !('value' in facts.kubernetes),
   });
   report(log, findings);
-  refuse(findings.filter(({ severity }) => severity === 'blocker'));
+  refuse(bySeverity(findings).blockers);
 }
 
 /** Shows the causes that nothing else has named. */
@@ -60,6 +60,5 @@ export function blockWithoutLease(log: RunLog, causes: Diagnosed[] = [], named: 
 }
 
 function report(log: RunLog, findings: Finding[]): void {
-  const having = (severity: Finding['severity']): Finding[] => findings.filter((one) => one.severity === severity);
-  if (findings.length > 0) log.emit(preflightEvent([...having('blocker'), ...having('warning')]));
+  if (findings.length > 0) log.emit(preflightEvent(findings));
 }

@@ -1,7 +1,7 @@
 import { outwaitVmLock } from '@prox-ops/operations/clients/proxmox/locks';
 import { hasRoomForCopy, makeCopy } from '@prox-ops/operations/vm/diskCopy';
 import { ended } from '@prox-ops/operations/runtime/words';
-import { planCluster } from '../../../config/plan';
+import { planCluster, type NodePlan } from '../../../config/plan';
 import { nextVmOf } from '../../../config/machines/vmHardware';
 import { clusterPorts } from '../../engine/access/ports';
 import { recordDiskCopies } from '../../engine/repairs/diskCopies';
@@ -12,6 +12,9 @@ import { bestEffort } from '../common/bestEffort';
 import type { NodeUpdateOptions } from '../common/update';
 import { proxmoxOf } from '../../engine/access/clients';
 import { StackView } from '../../engine/view';
+import { placeOf } from '../../../config/nodes/placement';
+import type { StackConfig } from '../../../config/schema';
+import { siteIn, type RolloutContext } from '../../plan/rolloutContext';
 
 /**
  * Copies the templates of a batch while its nodes still serve, and cleans up after `change`. A node without such a copy
@@ -65,4 +68,31 @@ async function copyFor(
   begin();
   await makeCopy(writer, next);
   return true;
+}
+
+/**
+ * Names of the nodes whose next VM can be a linked clone, so that no disk is copied while they are out of service. That
+ * needs LVM-thin: on other storages, Proxmox refuses to delete a template while it has linked clones, and a node that is
+ * upgraded in place outlives its template.
+ */
+export function linkableNodes(config: StackConfig, snapshot: RolloutContext['snapshot']): string[] {
+  return nodesOn(['lvmthin'], config, snapshot).map(({ name }) => name);
+}
+
+/** Names of the nodes whose next VM can be a linked clone for a moment, and then take a disk that was copied earlier. */
+export function copyableNodes(config: StackConfig, snapshot: RolloutContext['snapshot']): string[] {
+  // An adopted template may have further disks, which would stay linked.
+  const adopted = planCluster(config).templates.flatMap(({ key, found }) => (found ? key : []));
+  const nodes = nodesOn(['rbd', 'zfspool'], config, snapshot);
+  return nodes.filter(({ template }) => !adopted.includes(template)).map(({ name }) => name);
+}
+
+/** The nodes that share a storage of these kinds with their template. */
+function nodesOn(kinds: string[], config: StackConfig, snapshot: RolloutContext['snapshot']): NodePlan[] {
+  const storages = siteIn({ snapshot })?.storages ?? [];
+  return planCluster(config).nodes.filter(
+    ({ host, storage }) =>
+      storage === placeOf(config, { host }, 'storage') &&
+      storages.some((one) => one.host === host && one.name === storage && kinds.includes(one.kind)),
+  );
 }

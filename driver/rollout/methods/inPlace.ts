@@ -23,8 +23,7 @@ import { withRollback } from './rollback';
 import { runningNode, type RunningNode } from '../node/runningNode';
 import { applyUpdate, type NodeUpdateOptions } from '../common/update';
 import { talosRollback } from './wayBack';
-import { withRecord } from './recordAtOnce';
-import type { ChangeToRecord } from './recordInState';
+import { withRecord, type ChangeToRecord } from './recordInState';
 
 export async function talosUpgrade(options: NodeUpdateOptions, node: PlannedNode): Promise<ChangeMethod> {
   const { stack } = options;

@@ -8,9 +8,9 @@ import { configurationsOf } from '../../plan/machines/render';
 import type { PlannedNode } from '../../plan/rollPlan';
 import { CommandError, messageOf } from '../../run/exit';
 import { tryReadLease } from '../common/lease';
-import { namesInProgress } from './nodesInProgress';
 import type { NodeUpdateOptions } from '../common/update';
 import { StackView } from '../../engine/view';
+import { namesInProgress } from '../common/namesInProgress';
 
 /**
  * Talos stops the old kubelet or API server before it pulls the new one. So every node that gets another Kubernetes in

@@ -24,8 +24,6 @@ import { toRestore } from '../../plan/permissions';
 import { lacksVm, withoutSystemDisk } from '@prox-ops/operations/diagnosis/facts';
 import type { ReadableStack } from '../../engine/state/directRead';
 
-export { namesInProgress };
-
 /**
  * Restores every node that is out of service, or only `node`. Call `reconcile` first.
  * @throws CommandError when a node cannot be restored, after all others were.

@@ -1,12 +1,18 @@
 import type { NodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
+import type { InPlace } from '@prox-ops/operations/methods/inPlace/inPlace';
+import type { ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
+import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract/contract';
+import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { named } from '@prox-ops/operations/runtime/words';
 import type { NodePlan } from '../../../config/plan';
 import { recordUpgrade } from '../../engine/repairs/repairs';
 import { schematicFor } from '../../engine/state/schematics';
 import { type PlannedNode, ranBefore } from '../../plan/rollPlan';
 import { CommandError, messageOf } from '../../run/exit';
 import { applyUpdate, policyPacksFor, type NodeUpdateOptions } from '../common/update';
-import { keepNotes } from './vmNotes';
+import { keepNotes, describeVm, newDescription } from './vmNotes';
 import { StackView } from '../../engine/view';
+import { type ChangedMachine, recordMachine } from '../../engine/repairs/changedMachine';
 
 export interface ChangeToRecord {
   /** What the node runs now, in words. */
@@ -47,6 +53,73 @@ export async function recordInState(
   } catch (error) {
     if (isChange) throw error;
     const next = `${name} runs ${what} and is in service, but the state does not have that yet. Fix the error, then run ${again}`;
+    throw new CommandError(`${messageOf(error)}\n${next}`);
+  }
+}
+
+/*
+ * An update takes many seconds, also if it only records what Talos has done. So the driver writes that to the state itself,
+ * and one update at the end of the run does what is left for all nodes. If that never comes, the state is still right.
+ */
+
+/** What the machine has after its change. The state keeps the configuration that it has, unless this names one. */
+type MachineAfterChange = Pick<ChangedMachine, 'configuration'> & { release: ReleaseTarget; isComplete?: boolean };
+
+/**
+ * Adds two ways to `method` to record its change. When the node has passed its checks, the driver edits the state directly.
+ * If that is not possible or fails, a Pulumi update of the node follows.
+ * @param readMachine returns undefined if the update would still change something that can hurt the machine.
+ */
+export function withRecord(
+  method: InPlace,
+  options: NodeUpdateOptions,
+  { planned, node, recorded: change }: { planned: NodePlan; node: PlannedNode; recorded: ChangeToRecord },
+  readMachine: (view: StackView) => Promise<MachineAfterChange | undefined>,
+): ChangeMethod {
+  const { stack, log, awaitingUpdate } = options;
+  const report = (message: string): void => log.progress(message, node.name);
+  let isStateEdited = false;
+  const editState = async (requireLease: () => Promise<unknown>): Promise<void> => {
+    const view = new StackView(stack);
+    const machine = await readMachine(view);
+    if (!machine) return;
+    const description = await newDescription(view, planned, machine.release);
+    const templateVmId = node.newTemplate && !node.keepsRelease ? planned.templateVmId : undefined;
+    const beforeEdit = async (): Promise<void> => {
+      await requireLease();
+      if (description !== undefined) await describeVm(options, planned, description);
+    };
+    const changed = { ...machine, ...ranBefore(node), description, templateVmId };
+    await recordMachine(stack, node.name, changed, { report, first: beforeEdit });
+    awaitingUpdate?.set(node.name, { node, inRun: change.inRun, isComplete: machine.isComplete === true });
+    isStateEdited = true;
+  };
+  if (awaitingUpdate && !node.liveVm)
+    method.whenPassed = (requireLease) =>
+      editState(requireLease).catch((error: unknown) =>
+        report(`Pulumi has to record its change, which takes longer: ${messageOf(error)}`),
+      );
+  const updateUnlessEdited = (): Promise<void> =>
+    isStateEdited ? Promise.resolve() : recordInState(options, planned, node, change);
+  return Object.assign(method, { record: updateUnlessEdited });
+}
+
+/** Gives the nodes that were recorded without the engine what cannot hurt them, like tags. @throws CommandError. */
+export async function updateRecorded(options: NodeUpdateOptions): Promise<void> {
+  const waiting = [...(options.awaitingUpdate?.values() ?? [])];
+  const nodes = waiting.map(({ node }) => node);
+  const names = nodes.map(({ name }) => name);
+  options.log.progress(`finishing with one Pulumi update of ${named(names)}`);
+  try {
+    await applyUpdate(options, {
+      targets: nodes.flatMap(({ urns }) => urns),
+      run: { onlyNodes: names, nodes: Object.fromEntries(waiting.map(({ node, inRun }) => [node.name, inRun])) },
+      message: `prox-ops: finish ${named(names)}`,
+      signal: undefined,
+      policyPacks: policyPacksFor(options, nodes),
+    });
+  } catch (error) {
+    const next = `Only the last update has failed. The changed nodes are in service. Fix the error, then run ${proxOps('roll')}`;
     throw new CommandError(`${messageOf(error)}\n${next}`);
   }
 }

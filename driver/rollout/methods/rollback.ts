@@ -18,16 +18,15 @@ import type { PlannedNode } from '../../plan/rollPlan';
 import type { Phase } from '../../run/phases';
 import { type StackFileEdit, filePorts, slotEdits, stackConfig, stackFileOf } from '../../stack/stackFile';
 import { releaseText } from '../../stack/undoRelease';
-import { prepareSlot, wayBackTo } from './previousSlot';
+import { prepareSlot, wayBackTo, noWayBack } from './wayBack';
 import { tryReadLease } from '../common/lease';
 import { Replacement } from './replace';
-import { keptLines } from '../common/outcome';
 import { procedureRun, stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
 import { unstoppable, type NodeUpdateOptions } from '../common/update';
-import { noWayBack } from './wayBack';
 import { afterFailure } from '@prox-ops/operations/runtime/contract/permission';
 import { eachPermission } from '../../plan/permissions';
+import { keptLines } from '../../plan/heldNodes';
 
 /** The method that gives a node its previous release back, or why there is none. @param way.slot has it by then. */
 type Reverse = (

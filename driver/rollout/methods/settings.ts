@@ -26,8 +26,7 @@ import { stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
 import { applyUpdate, unstoppable, type NodeUpdateOptions } from '../common/update';
 import { withKeptKubernetes, keptKubernetes } from './keptKubernetes';
-import { withRecord } from './recordAtOnce';
-import { type ChangeToRecord, recordInState } from './recordInState';
+import { withRecord, type ChangeToRecord, recordInState } from './recordInState';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { SAVED_AGAIN } from '../../plan/drift/followMachines';
 

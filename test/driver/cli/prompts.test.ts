@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { rollPrompt } from '../../../driver/cli/prompts';
+import { rollPrompt } from '../../../driver/cli/commands/roll';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
 
 describe('the question before a rollout', () => {

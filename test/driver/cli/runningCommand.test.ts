@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { howToAccept, proxOps, remedyText } from '@prox-ops/operations/runtime/findings/remedy';
-import { runningCommandOf } from '../../../driver/cli/runningCommand';
+import { runningCommandOf } from '../../../driver/cli/action';
 
 describe('the advice of a rollout', () => {
   const given = { stack: 'prod', replace: ['w1', 'w2'], set: ['rollout.acceptMissing=node/w3'], yes: true };

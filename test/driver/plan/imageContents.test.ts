@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { stringify } from 'yaml';
-import { hasContentsOf } from '../../../driver/plan/machines/imageContents';
+import { hasContentsOf } from '../../../driver/plan/machines/image';
 
 describe('an image with another id than the schematic', () => {
   const extensions = ['siderolabs/drbd', 'siderolabs/i915'];

@@ -9,7 +9,7 @@ import { cloudInitOf } from '../../../config/machines/cloudInit';
 import { vmHardware } from '../../../config/machines/vmHardware';
 import { CONFIGURATION_TYPE, NODE_READY_TYPE, VM_TYPE } from '../../../driver/engine/state/state';
 import { compareMachine, type Renewal, type ComparisonSources } from '../../../driver/plan/machines/compare';
-import { readingOf } from '../../../driver/plan/machines/reading';
+import { readingOf } from '../../../driver/plan/machines/report';
 import { differenceLines } from '../../../driver/show/differences';
 import { production } from '../../support/stack-files';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { ClusterSnapshot as Snapshot } from '@prox-ops/operations/preflight/snapshot';
 import { validate } from '../../../config/validate';
-import { copyableNodes, linkableNodes } from '../../../driver/rollout/methods/linkedClones';
+import { copyableNodes, linkableNodes } from '../../../driver/rollout/methods/diskCopies';
 import { twoHosts, type Edits } from '../../support/two-hosts';
 
 describe('the nodes that get linked clones', () => {

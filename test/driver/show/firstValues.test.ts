@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import type { MachineDifference } from '../../../driver/plan/rollPlan';
-import { FirstValues } from '../../../driver/show/firstValues';
+import { FirstValues } from '../../../driver/cli/commands/planAtTerminal';
 
 const SETTING = { of: 'configuration', setting: 'machine.sysctls.vm.swappiness' } as const;
 const edit = (node: string): NodeDifference => ({ node, ...SETTING, hidesValues: true });

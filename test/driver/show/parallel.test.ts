@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { leaseText } from '../../../driver/cli/commands/status';
-import { namesInProgress } from '../../../driver/rollout/methods/nodesInProgress';
 import { messageFor } from '../../../driver/show/notify/messages';
 import { planJson } from '../../../driver/show/planJson';
 import { planMarkdown } from '../../../driver/show/planMarkdown';
@@ -15,6 +14,7 @@ import { contextOf } from '../../../driver/rollout/common/update';
 import type { RunEvent } from '../../../driver/run/events';
 import { nodesOf, OPENED, recorded, START, started, timed } from '../../support/events';
 import { planOf, PREFLIGHT, plannedNode } from './plans';
+import { namesInProgress } from '../../../driver/rollout/common/namesInProgress';
 
 const NODES = ['w1', 'w2', 'w3'].map((name) => plannedNode(name));
 const PLAN = planOf(...NODES);

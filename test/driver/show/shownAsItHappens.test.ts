@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { stripVTControlCharacters } from 'node:util';
-import { rollPrompt } from '../../../driver/cli/prompts';
+import { rollPrompt } from '../../../driver/cli/commands/roll';
 import type { ResourceChange } from '../../../driver/engine/pulumi/changes';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import type { Plan } from '../../../driver/run/results';

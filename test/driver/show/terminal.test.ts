@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { Command, Option } from 'commander';
 import { acceptSpellings, parseSeconds } from '../../../driver/cli/options';
-import { rollPrompt } from '../../../driver/cli/prompts';
+import { rollPrompt } from '../../../driver/cli/commands/roll';
 import { HEALTH_GATE_TYPE, VM_TYPE } from '../../../driver/engine/state/state';
 import type { PlannedNode, RollPlan } from '../../../driver/plan/rollPlan';
 import { changesOf } from '../../support/planner';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { mock } from 'node:test';
-import { hookProgressIn } from '../../../driver/engine/pulumi/hookProgress';
+import { hookProgressIn } from '../../../driver/rollout/common/update';
 import { HOOK_PROGRESS } from '../../../operations/src/runtime/contract/progress';
 import { assertImageExists } from '../../../operations/src/vm/staleImage';
 import { VirtualClock } from '../support/virtualClock';

@@ -3,7 +3,6 @@ import { differenceText } from '@prox-ops/operations/runtime/findings/difference
 import { readableStack, type Project } from '../../../engine/project/project';
 import { StackNote } from '../../../engine/state/stackNote';
 import { stackStatus, type StackStatus } from '../../../plan/stackStatus';
-import { namesInProgress } from '../../../rollout/methods/nodesInProgress';
 import { runEvents, runIds } from '../../../run/eventLog';
 import { ExitCode } from '../../../run/exit';
 import { readStackFile } from '../../../stack/stackFile';
@@ -13,6 +12,7 @@ import { reportWaiting } from '../unattended';
 import { startsWithoutWindow, waitingText } from '../waiting';
 import { addSummary } from './job';
 import { StackView } from '../../../engine/view';
+import { namesInProgress } from '../../../rollout/common/namesInProgress';
 
 const shape = z.object({
   /** The reason of a rollout that has not finished. */

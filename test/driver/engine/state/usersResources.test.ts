@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
-import { rollPrompt } from '../../../../driver/cli/prompts';
+import { rollPrompt } from '../../../../driver/cli/commands/roll';
 import { ChangeSet } from '../../../../driver/engine/pulumi/changes';
 import { VM_TYPE, StackState } from '../../../../driver/engine/state/state';
 import {

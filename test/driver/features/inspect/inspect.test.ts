@@ -5,7 +5,7 @@ import { KubernetesError } from '@prox-ops/operations/clients/kubernetes';
 import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import { published } from '@prox-ops/operations/runtime/findings/published';
 import { inspectCluster, type Inspection, type TargetReleases } from '../../../../driver/features/inspect/inspect';
-import { readOnly } from '../../../../driver/features/inspect/readOnly';
+import { readOnly } from '../../../../driver/features/inspect/read';
 import { inspectionText } from '../../../../driver/features/inspect/view';
 import { admitting, claiming, HOST, LivedIn, writing } from '../../../operations/storage/livedIn';
 import { deploy, of } from '../../../operations/support/controllers';

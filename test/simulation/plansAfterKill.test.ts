@@ -21,7 +21,7 @@ describe('the plan after a killed replacement', () => {
         return `exit code ${await roll({ ...options, nodes: ['w1'], confirm })}`;
       });
       // A declined run leaves Flux as the killed one has.
-      assert.equal(await site.world.clock.run(declined.result), 'exit code 130', site.message);
+      assert.equal(await site.world.clock.run(declined.result, 3_600_000), 'exit code 130', site.message);
       assert.equal(text.includes('The VM of w1 will be deleted'), hasOldVm, text);
     });
 });

@@ -102,8 +102,8 @@ describe('a node that is down', () => {
 
   before(() => {
     for (const name of ['preview', 'up'] as const)
-      engine[name] = function (options?: object & { message?: string }) {
-        runs.push(options?.message ?? name);
+      engine[name] = function (options) {
+        runs.push((options as { message?: string }).message ?? name);
         return real[name].value!.call(this, options);
       };
   });

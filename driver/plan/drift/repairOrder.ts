@@ -23,7 +23,7 @@ export function inRepairOrder(changes: ManualChange[]): ManualChange[] {
 
 /** Whether it must be put right before its VM is started. @param all of the cluster. */
 function comesBeforeStart({ node, action, difference, ways }: ManualChange, all: ManualChange[]): boolean {
-  // No node is drained while another one is down.
+  // What a reboot undoes comes later: a reboot drains its node, which is refused while another one is down.
   if (action === undefined || ways.undo.command?.[1] === 'reboot') return false;
   // Only a MAC address that the node's address depends on is set back on the host.
   if (difference.setting === FIRST_MAC) return ways.undo.host !== undefined;

@@ -64,6 +64,7 @@ function paired(lists: Mapping[][], keys: string[]): [Mapping, Sides<unknown>][]
   ]);
 }
 
+/** Descends into mappings, down to the values that a patch sets as a whole. */
 function changesAt(place: Place, sides: unknown[]): ValueChange[] {
   const { name, path, nic } = place;
   if (name === INTERFACES.join('.'))
@@ -73,10 +74,11 @@ function changesAt(place: Place, sides: unknown[]): ValueChange[] {
     });
   const isNew = !nic && isNewField(place);
   const [live, next, applied] = sides.map((side) => (isNew ? (side ?? undefined) : meaningOf(side, path)));
-  const keys = Object.keys({ ...mapping(live), ...mapping(next) }).filter(
-    (key) => path.length > 0 || !(nic && key in nic),
-  );
-  if (![live, next].some(isMapping) || (isNew && keys.length === 0) || REPLACED.test(path.at(-1) ?? ''))
+  const selectsNic = (key: string): boolean => path.length === 0 && nic !== undefined && key in nic;
+  const keys = Object.keys({ ...mapping(live), ...mapping(next) }).filter((key) => !selectsNic(key));
+  const isEmptyNewField = isNew && keys.length === 0;
+  const isOneValue = ![live, next].some(isMapping) || isEmptyNewField || REPLACED.test(path.at(-1) ?? '');
+  if (isOneValue)
     return isSameSetting(live, next) || differsOnlyInOrder(place, live, next)
       ? []
       : [{ ...place, live, next, applied }];

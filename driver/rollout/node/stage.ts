@@ -61,8 +61,8 @@ export function nodeStage(state: StackState, lease: RolloutLease | undefined, na
   const deleted = resources.filter(({ pendingReplacement }) => pendingReplacement).map(({ type }) => type);
   const leased = lease?.inProgress.find(({ node }) => node === name);
   const [vm, ready, gate] = [entry(VM_TYPE), entry(NODE_READY_TYPE), entry(HEALTH_GATE_TYPE)];
-  // A new VM and an old one that is about to be deleted differ only in their age.
-  const hasPassed = (step: StateResource | undefined): boolean =>
+  // A new VM and an old one that is about to be deleted differ only in their age: a step that is older than the VM ran for another.
+  const isOfThisVm = (step: StateResource | undefined): boolean =>
     step !== undefined && createdAt(vm) <= createdAt(step);
 
   const findStage = (): Stage => {
@@ -74,13 +74,14 @@ export function nodeStage(state: StackState, lease: RolloutLease | undefined, na
       if (!gate) return 'incomplete';
       return leased ? 'leased' : 'inService';
     }
-    if (!ready || ready.pendingReplacement) return hasPassed(ready) ? 'pastLastCheck' : 'unjoined';
-    return hasPassed(gate) ? 'leaving' : 'joining';
+    if (!ready || ready.pendingReplacement) return isOfThisVm(ready) ? 'pastLastCheck' : 'unjoined';
+    return isOfThisVm(gate) ? 'leaving' : 'joining';
   };
 
   const stage = findStage();
   const node = ready?.inputs.node as NodeTarget | undefined;
-  const isUnchanged = state.hasVm(name) && stage !== 'unjoined' && hasPassed(gate) && !deleted.includes(DATA_DISK_TYPE);
+  const isUnchanged =
+    state.hasVm(name) && stage !== 'unjoined' && isOfThisVm(gate) && !deleted.includes(DATA_DISK_TYPE);
   return {
     name,
     stage,

@@ -287,7 +287,7 @@ export default tseslint.config(
     },
   },
   {
-    files: ['test/**/*.ts'],
+    files: ['test/**/*.ts', 'docs/examples/*.test.ts'],
     rules: {
       // describe() and it() of mocha return nothing to await; assertions on promises are awaited by assert.rejects.
       '@typescript-eslint/no-unused-expressions': 'off',

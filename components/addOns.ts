@@ -21,7 +21,7 @@ import { type DueInstallation, Installations } from './installations';
 import type { FirstBuild } from './lifecycle/firstBuild';
 import { kubernetesGuards, type KubernetesGuards } from './lifecycle/kubernetesGuards';
 import { awaitOutput } from './lifecycle/settingsGuards';
-import { resourceHook } from './mocks';
+import { resourceHook } from './lifecycle/mocks';
 import { ownedBy } from './ownedObjects';
 import { hasNvidiaGpu } from '../config/nodes/variants';
 

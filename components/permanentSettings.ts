@@ -10,7 +10,7 @@ import * as pulumi from '@pulumi/pulumi';
 import type { NodePlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { textIn, awaitOutput } from './lifecycle/settingsGuards';
-import { resourceHook } from './mocks';
+import { resourceHook } from './lifecycle/mocks';
 
 /**
  * A hook that refuses a machine configuration with other subnets, volumes and the like, already in the preview. For a

@@ -6,7 +6,7 @@ import { awaitConfiguredMachine, awaitNewMachine } from '@prox-ops/operations/no
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import type * as pulumi from '@pulumi/pulumi';
 import { awaitOutput } from './settingsGuards';
-import { resourceHook } from '../mocks';
+import { resourceHook } from './mocks';
 
 /** The part of `nodeReadyTimeout` in which only the port of a VM is tried, which is quicker than a start of talosctl. */
 const SHARE = 0.1;

@@ -1,6 +1,6 @@
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import * as pulumi from '@pulumi/pulumi';
-import { resourceHook } from '../mocks';
+import { resourceHook } from './mocks';
 
 /** Refuses to create a VM that has no template, already in the preview. The plan of a rollout decides that itself. */
 export function diskGuard(node: string, refusal: string): pulumi.ResourceHook {

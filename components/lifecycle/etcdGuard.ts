@@ -6,7 +6,7 @@ import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import type { ClusterAccess, NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import * as pulumi from '@pulumi/pulumi';
 import { awaitOutput } from './settingsGuards';
-import { resourceHook } from '../mocks';
+import { resourceHook } from './mocks';
 
 /**
  * A hook that lets the provider bootstrap etcd only on the first control plane, and only if none has its data.

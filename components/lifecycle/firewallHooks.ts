@@ -2,7 +2,7 @@ import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contra
 import type { NewFirewall } from '@prox-ops/operations/vm/newFirewall';
 import type * as pulumi from '@pulumi/pulumi';
 import { awaitOutput } from './settingsGuards';
-import { resourceHook } from '../mocks';
+import { resourceHook } from './mocks';
 
 export type FirewallHooks = Record<'beforeVm' | 'beforeConfiguration', pulumi.ResourceHook[]>;
 

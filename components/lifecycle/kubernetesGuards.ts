@@ -13,7 +13,7 @@ import { messageOf } from '@prox-ops/operations/runtime/errors';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import * as pulumi from '@pulumi/pulumi';
 import { awaitOutput } from './settingsGuards';
-import { resourceHook } from '../mocks';
+import { resourceHook } from './mocks';
 
 /** Hooks that run before the update uses the API of a new cluster. */
 export interface KubernetesGuards {

@@ -7,7 +7,7 @@ import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type * as pulumi from '@pulumi/pulumi';
 import { awaitOutput } from './settingsGuards';
-import { resourceHook } from '../mocks';
+import { resourceHook } from './mocks';
 
 /**
  * Hooks that keep a direct `pulumi up` from giving an existing data disk to a cluster without etcd. The commands check this

@@ -7,7 +7,7 @@ import * as pulumi from '@pulumi/pulumi';
 import { withRemedy } from '@prox-ops/operations/runtime/errors';
 import { type HarmfulStep, permissionIn, requirePermission } from '@prox-ops/operations/step/permitted';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
-import { resourceHook } from '../mocks';
+import { resourceHook } from './mocks';
 
 /** Hooks that let the new settings of running nodes reach one node at a time, and only as a run has planned. */
 export type SettingsGuards = Record<'beforeConfiguration' | 'beforeVm' | 'afterVm', pulumi.ResourceHook>;

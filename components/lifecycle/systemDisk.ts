@@ -5,7 +5,7 @@ import { giveOwnSystemDisk } from '@prox-ops/operations/vm/ownSystemDisk';
 import type { ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 import type * as pulumi from '@pulumi/pulumi';
 import { awaitOutput } from './settingsGuards';
-import { resourceHook } from '../mocks';
+import { resourceHook } from './mocks';
 
 /** A hook that gives a new VM the system disk that was copied for it, and starts it, before the machine is configured. */
 export function systemDiskHook(vm: VmAwaitingDisk, access: pulumi.Output<ProxmoxAccess>): pulumi.ResourceHook {

@@ -20,7 +20,7 @@ import * as pulumi from '@pulumi/pulumi';
 import { awaitOutput } from './settingsGuards';
 import { finishSystemDisk } from './systemDisk';
 import { CloneQueue } from '@prox-ops/operations/vm/cloneQueue';
-import { resourceHook } from '../mocks';
+import { resourceHook } from './mocks';
 
 /**
  * Checks that the engine runs right before it creates or changes a VM, with `prox-ops` and with plain `pulumi up`. They are

@@ -48,7 +48,7 @@ describe("prox-ops in the owner's project", function () {
       const cluster = new (require('prox-ops').Cluster)();
       process.on('exit', () => console.log(names.join(' ')));`;
 
-    it('passes the test of the manual, which then ends by itself', () => {
+    it('passes the test of the manual, which then ends without --exit', () => {
       link('@pulumi/pulumi');
       for (const name of ['members.ts', 'members.test.ts']) copyExample(name);
       write('Pulumi.home.yaml', /```yaml\n([^]*?)```/.exec(readPage('../README.md'))![1]!);

@@ -74,7 +74,7 @@ export function withValues(text: string, edits: YamlEdit[]): string {
   );
 }
 
-/** A mapping ends where its last value does. What is added to the mapping stands behind that value, so it is written first. */
+/** A mapping ends where its last value does. What is added to the mapping comes behind that value, so it is written first. */
 function fromTheEnd(text: string, document: Document, paths: string[][]): string[][] {
   const places = paths.toReversed().map((at) => {
     const along = [document.contents, ...nodesAlong(document, at)].filter(isNode);

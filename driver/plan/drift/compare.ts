@@ -150,7 +150,7 @@ export async function diagnoseCluster(
   return { facts, causes, sides, edits, manualChanges, unmanaged, unread, proxmoxTrouble, values };
 }
 
-/** Every difference that was measured, whoever has made it. */
+/** Every difference that was measured: edits and manual changes. */
 export function differencesIn({ edits, manualChanges }: Pick<Comparison, 'edits' | 'manualChanges'>): NodeDifference[] {
   return [...edits, ...manualChanges.map(({ difference }) => difference)];
 }

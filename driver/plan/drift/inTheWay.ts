@@ -77,7 +77,7 @@ function blocking(manual: ManualChange): Finding {
 function blocksDeletion(changes: PlannedNode[], { action, difference: { of } }: ManualChange): boolean {
   // Either machine may get the requests for the node.
   if (action === 'clone-start') return changes.length > 0;
-  // An upgrade in place asks the holder, too, and without it the plan cannot tell whether the disk is left behind.
+  // An upgrade in place asks the holder, too, and without it the plan does not know whether the disk is left behind.
   if (action === 'holder-unreachable') return changes.some((one) => one.action !== 'apply');
   const [replacement] = changes.filter(replacesVm);
   // The machine would not return with its disks.

@@ -34,7 +34,7 @@ function comesBeforeStart({ node, action, difference, ways }: ManualChange, all:
 
 const BREAK_TEMPLATE: (ActionId | undefined)[] = ['template-disk', 'template-migrate', 'template-rename'];
 
-/** Tells the diagnosis for each node which manual changes must be put right before that node can run again. */
+/** Gives the diagnosis, for each node, the manual changes that must be put right before that node can run again. */
 export function withObstacles(facts: DiagnosisFacts, changes: ManualChange[]): DiagnosisFacts {
   const ordered = inRepairOrder(changes);
   return { ...facts, nodes: facts.nodes.map((node) => ({ ...node, obstacles: obstaclesOf(node, facts, ordered) })) };

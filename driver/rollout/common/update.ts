@@ -74,7 +74,7 @@ export interface NodeUpdateOptions extends Consents {
 export type NodeQuestion = (node: PlannedNode, position: { index: number; of: number }) => Promise<string | undefined>;
 
 export interface RollOptions extends NodeUpdateOptions, PlanOptions {
-  /** A preview that was just made, the `updateDigest` of what it has read, and the nodes that it was told to replace. */
+  /** A preview that was just made, the `updateDigest` of what it has read, and the nodes that it was asked to replace. */
   previewed?: { plan: RollPlan; digest: string; replace?: string[] | undefined } | undefined;
   /** Replace these nodes even if they are up to date. */
   replace?: string[];

@@ -106,7 +106,7 @@ async function resumeNode(run: NodeUpdateOptions, found: NodeStage, nodes: Plann
  * - continue: it is removed, or its interrupted change is the next one. It would only be drained again.
  * - correct configuration: with the one that it has, the cluster may never be healthy enough to continue.
  * - other change: that comes first, also if the node cannot return, because a new VM may repair it.
- * - start over: its interrupted change comes first, and begins anew.
+ * - start over: its interrupted change comes first, and begins again.
  * - only return: its change comes later, or never.
  */
 type ResumePlan = 'continue' | 'correct configuration' | 'other change' | 'start over' | 'only return';

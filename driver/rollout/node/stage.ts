@@ -13,7 +13,7 @@ import {
 } from '../../engine/state/state';
 
 /**
- * Where a node stands. These stages have no unfinished replacement:
+ * How far a node has come. These stages have no unfinished replacement:
  * - inService: the state has all of its steps, and the lease does not name it.
  * - leased: only the lease shows its change. The driver changes it in place, or has drained it for a batch.
  * - incomplete: it has a machine, but not all of its steps. Its first join or its removal is not finished.

@@ -21,7 +21,7 @@ export async function withSecretPipes<T>(texts: string[], use: (paths: string[])
   const pipes = texts.map((text, index) => new Pipe(join(directory, `${index}.yaml`), text));
   let timer: NodeJS.Timeout | undefined;
   let [next, turn] = [0, 0];
-  // A program reads its files in order, from the first or second. Any other pipe gets its turn, so no look tries them all.
+  // A program reads its files in order, from the first or second. The other pipes are tried in rotation, so no look tries them all.
   const look = (): void => {
     const answered = [next, 0, 1, turn++ % pipes.length].find((index) => pipes[index]?.answer());
     if (answered !== undefined) next = answered + 1;

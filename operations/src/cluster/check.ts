@@ -30,7 +30,7 @@ export interface CheckRound extends CheckContext {
   view: ClusterView;
 }
 
-/** @param view of a pass that has just begun. Default: the round is a pass of its own. */
+/** @param view of a pass that has just begun. Default: the round is a separate pass. */
 export function newRound(ctx: CheckContext, view = new ClusterView(ctx.session, ctx.access.controlPlanes)): CheckRound {
   return { ...ctx, view };
 }

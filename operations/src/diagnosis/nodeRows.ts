@@ -1,10 +1,6 @@
-import { fileIn } from '../clients/proxmox/drives.js';
-import { sizeIn } from '../clients/proxmox/options.js';
-import { storageOfVolume } from '../clients/proxmox/volumes.js';
 import { differingCasText, takingNewSecrets } from '../cluster/caCertificates.js';
 import { pressuresOn } from '../cluster/nodes.js';
 import { isUnreachable } from '../cluster/unreachableNodes.js';
-import type { NodeDifference } from '../runtime/findings/difference.js';
 import type { WayOut } from '../runtime/findings/finding.js';
 import type { BlockerCode } from '../runtime/findings/findingCodes.js';
 import { valueOf } from '../runtime/read.js';
@@ -16,16 +12,28 @@ import { aboutNode, aboutHost } from '../runtime/findings/subject.js';
 import { nodeSubject } from '../workloads/accepted.js';
 import type { NodeCause, CauseRow, RowDetails } from './cause.js';
 import type { NodeKind } from '../runtime/findings/causeKinds.js';
-import { type DiagnosisFacts, guestOf, kubernetesNodeOf, withoutSystemDisk } from './facts.js';
+import { guestOf, kubernetesNodeOf, withoutSystemDisk } from './facts.js';
 import { describeOtherAddress, orReserving } from './otherAddress.js';
 import { wayToPreviousTalos } from './previousTalos.js';
 import { describeUnavailableVolume } from './unavailableVolume.js';
 import { repairWithoutApi, restartWithData, withLastResort } from './restartAdvice.js';
 import { migrationText, unreachableGroups, wayOutOfGroup } from './sharedOutage.js';
 import { isRecordedAsSafe } from '../dataDisk/custody.js';
-
-/** @property found the causes of all nodes. */
-type Case = NodeCause & { facts: DiagnosisFacts; found: NodeCause[] };
+import {
+  type Case,
+  conditionOf,
+  conditionText,
+  describeLostDisk,
+  hostOf,
+  leavingHost,
+  nameOf,
+  outageOf,
+  removedHost,
+  resetOf,
+  stayingOnLostHost,
+  vmOf,
+  whyUnreachable,
+} from './nodeCase.js';
 
 /** What each cause of a node says, and its way out. */
 export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
@@ -213,22 +221,6 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
   }),
 };
 
-/** Their VMs may have been restored on another host. */
-function stayingOnLostHost({ facts }: Case): string[] {
-  const hosts = valueOf(facts.proxmox)?.hosts.map(({ name }) => name) ?? [];
-  return facts.nodes.flatMap(({ member: { name, vm, nextHost = vm?.host, isRemoved } }) =>
-    vm && !isRemoved && !hosts.includes(nextHost ?? '') ? name : [],
-  );
-}
-
-/** The nodes on this node's host to which the stack file gives another host. */
-function leavingHost(about: Case): string[] {
-  const host = hostOf(about);
-  return about.facts.nodes.flatMap(({ member: { name, vm, nextHost = host, isRemoved } }) =>
-    vm?.host === host && nextHost !== host && !isRemoved ? name : [],
-  );
-}
-
 function down(layer: CauseRow<Case>['layer'], tell: (about: Case) => [because: string, way: WayOut]): CauseRow<Case> {
   return {
     layer,
@@ -239,22 +231,6 @@ function down(layer: CauseRow<Case>['layer'], tell: (about: Case) => [because: s
       return { code: 'vm-down', object: 'power', difference: outageOf(about), message, because, next: way };
     },
   };
-}
-
-/** How a node that does not run differs from the stack file. */
-function outageOf(about: Case): NodeDifference {
-  const node = nameOf(about);
-  return about.kind === 'unregistered'
-    ? { node, of: 'power', setting: 'registration', found: 'none', wanted: 'present' }
-    : { node, of: 'power', setting: 'power', found: powerOf(about), wanted: 'running' };
-}
-
-function powerOf({ kind, facts, node }: Case): string {
-  if (kind === 'host removed' || kind === 'host offline' || kind === 'host silent') return 'unknown';
-  if (kind === 'vm paused') return 'paused';
-  const guest = guestOf(facts, node.member);
-  if (!guest) return 'deleted';
-  return guest.running && kind === 'etcd too old' ? 'running' : 'stopped';
 }
 
 function broken(
@@ -283,68 +259,10 @@ function waitingFor(what: string, limit = ''): CauseRow<Case> {
   });
 }
 
-/** What Talos shows about a fault inside the machine, as further sentences. */
-function conditionText({ node: { condition } }: Case): string {
-  return condition ? ` ${condition.message} ${condition.advice}` : '';
-}
-
 function describeManualChange({ obstacle }: Case): RowDetails {
   const { ways, next } = obstacle!;
   // The text names both ways. A script keeps the change, if it can be kept.
   return { ...obstacle!, next: { ...(ways.keep ?? ways.undo), text: next.text } };
-}
-
-/** The way out has no command, because a script must not give up the data. */
-function describeLostDisk(about: Case): RowDetails {
-  const { dataVolumes, drives, isEmpty } = valueOf(about.node.vm)!.lostData!;
-  const [name, vmId = 0] = [nameOf(about), about.node.member.vm?.vmId];
-  // All at once, because a new disk may get the name of another lost one.
-  const emptyDisks = Object.entries(drives).flatMap(([key, drive]) => [`--${key}`, emptyDiskLike(drive)]);
-  const words = isEmpty ? ['qm', 'destroy', vmId] : ['qm', 'set', vmId, ...emptyDisks];
-  const steps = [
-    `If Proxmox has a backup of ${name}, restore it over VM ${vmId}, and check again.`,
-    onHost('continue without a backup, with an empty disk', hostOf(about), words).text,
-    ...(isEmpty ? [] : [commandAfter('Then give the node a VM with that disk', 'roll', '--replace', name).text]),
-  ];
-  const message = `${name} has lost its data disk (${named(dataVolumes)}).`;
-  return { code: 'data-disk-missing', object: 'data disk', message, next: person(steps.join('\n')) };
-}
-
-/** The value with which Proxmox creates a disk on the same storage, with the same size and options. */
-function emptyDiskLike(drive: string): string {
-  const options = drive.split(',').filter((part, index) => index > 0 && !part.startsWith('size='));
-  return [`${storageOfVolume(fileIn(drive) ?? '')}:${Math.ceil(sizeIn(drive) ?? 1)}`, ...options].join(',');
-}
-
-function nameOf({ node }: NodeCause): string {
-  return node.member.name;
-}
-
-function hostOf({ facts, node: { member } }: Case): string {
-  return guestOf(facts, member)?.host ?? member.vm?.host ?? '';
-}
-
-function vmOf({ node }: Case): string {
-  return node.member.vm ? `its VM ${node.member.vm.vmId}` : 'its VM';
-}
-
-function removedHost(about: Case): string {
-  return `its host ${hostOf(about)} was removed from the Proxmox cluster`;
-}
-
-function resetOf(about: Case): string {
-  const isRestored = valueOf(about.node.vm)?.wasReset === 'restore';
-  return `${vmOf(about)} was ${isRestored ? 'restored from a backup' : 'rolled back to a snapshot'}`;
-}
-
-function whyUnreachable({ node: { machine } }: Case): string {
-  return machine?.machine === 'silent' ? machine.why : '';
-}
-
-/** The message of a condition of its Node, as the end of a sentence. */
-function conditionOf({ facts, node }: Case, type: string | undefined): string {
-  const { message } = kubernetesNodeOf(facts, node.member)?.status?.conditions?.find((one) => one.type === type) ?? {};
-  return message ? `: ${ended(message)}` : '.';
 }
 
 function qm(about: Case, purpose: string, verb: string): WayOut {

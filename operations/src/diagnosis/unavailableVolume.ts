@@ -18,7 +18,7 @@ interface NamedVolume {
 }
 
 export interface UnavailableVolume extends NamedVolume {
-  /** `hidden`: nothing shows that an ISO is there, and it is cheaper to eject it than to find out by a start. */
+  /** `hidden`: nothing shows that an ISO exists, and it is cheaper to eject it than to find out by a start. */
   why: 'storage' | 'deleted' | 'hidden';
 }
 
@@ -82,7 +82,7 @@ export function describeUnavailableVolume(
   const trouble = {
     storage: `the storage ${storage} is not available on ${host}`,
     deleted: 'that file does not exist',
-    hidden: `it does not show whether that file is there`,
+    hidden: `it does not show whether that file exists`,
   }[why];
   const needs = is === 'medium' ? `its CD drive ${key} has ${volume}` : `its ${key} is ${volume}`;
   const message = `Proxmox ${why === 'hidden' ? 'may' : 'would'} refuse to start VM ${vmId} of ${node}, because ${needs}, and ${trouble}.`;

@@ -211,7 +211,7 @@ async function rollBackOrHold(node: Decided, othersOut: boolean, run: Run): Prom
   }
 }
 
-/** Tells the run how a node has ended. @param more follows the text of its error. */
+/** Reports to the run how a node has ended. @param more follows the text of its error. */
 function end({ method, error }: Attempt, ending: Ending, run: Run, more?: string): Ending {
   const why = error === undefined ? undefined : (ending === 'restored' ? afterRestore : messageOf)(error);
   run.ended(method.name, ending, [why, more].filter(Boolean).join('\n') || undefined, error);

@@ -97,7 +97,7 @@ const ROWS: readonly [codes: string, HealthCode][] = [
   ['OSD_OUT_OF_ORDER_FULL', { danger: 'weakness', cure: 'order the ratios nearfull, backfillfull and full' }],
   ['MON_DISK_LOW', { danger: 'weakness', cure: 'free space on the disk of the monitor' }],
   ['MON_DISK_BIG', { danger: 'weakness', cure: 'compact the database of the monitor' }],
-  ['MON_COLOCATED', { danger: 'weakness', cure: 'give each monitor a host of its own' }],
+  ['MON_COLOCATED', { danger: 'weakness', cure: 'give each monitor its own host' }],
   ['MULTIMDS_WITH_OLDSNAPS', { danger: 'weakness', cure: 'set max_mds of the file system to 1' }],
   ['TOO_FEW_OSDS', { danger: 'weakness', cure: 'add OSDs' }],
   ['POOL_NO_REDUNDANCY', { danger: 'weakness', cure: 'give the pool more than one copy' }],

@@ -54,7 +54,7 @@ describe('the callbacks of a script', () => {
     assert.deepEqual([result.outcome, result.record], ['done', { nodes, remaining: [] }]);
   });
 
-  it('give an error that tells a declined plan from an abort', async () => {
+  it('give an error that distinguishes a declined plan from an abort', async () => {
     const { result } = await run('await stack.roll({ confirm: () => false });');
     assert.deepEqual([result.exitCode, result.stoppedBy, result.record.remaining], [130, 'confirm', ['w1', 'w2']]);
   });

@@ -4,6 +4,7 @@
  * It appends how it has ended to the file in ENDINGS.
  */
 const { appendFileSync } = require('node:fs');
+const { setImmediate } = require('node:timers');
 const { callingScript } = require('../../../build/driver/run/script');
 const { watchInterrupts } = require('../../../build/driver/run/interrupts');
 

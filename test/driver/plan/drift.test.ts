@@ -84,7 +84,7 @@ describe('how a node differs from the stack file', () => {
     const other = config.proxmox.hosts.find((host) => host.name !== wanted.host)!.name;
     const moved = sides({ row: { ...ROW, node: other } });
     const sources = { config: adopted, encrypted: [], others: [], ofImage: undefined, next: undefined };
-    const { edits = [] } = findManualChanges(sources, moved).find(({ action }) => action === 'migrate')!.ways!.keep!;
+    const { edits = [] } = findManualChanges(sources, moved).find(({ action }) => action === 'migrate')!.ways.keep!;
     const kept = edits.reduce((all, { key, value }) => withValueAt(all, key.split('.'), value) as never, adopted);
     assert.equal(kept.nodes[name]?.host, other);
     assert.deepEqual(keptProperties(kept, name), ['description', 'machineConfigurationInput']);

@@ -28,10 +28,10 @@ describe('a view of the cluster', () => {
     assert.deepEqual(asked, ['/api/v1/pods']);
   });
 
-  it('tells facts apart by their reader and its arguments', async () => {
+  it('distinguishes facts by their reader and its arguments', async () => {
     const view = viewWith({});
     let reads = 0;
-    const read = async (..._: string[]) => ++reads;
+    const read: (...args: string[]) => Promise<number> = async () => ++reads;
     const answers = [view.once(read, 'a'), view.once(read, 'a', 'b'), view.once(read, 'b'), view.once(read, 'a')];
     assert.deepEqual(await Promise.all([...answers, view.once(async () => ++reads)]), [1, 2, 3, 1, 4]);
   });

@@ -8,13 +8,12 @@ import { provideDataDisk } from '@prox-ops/operations/dataDisk/provide';
 import { causesOf } from '@prox-ops/operations/diagnosis/causes';
 import type { Api } from '@prox-ops/operations/dataDisk/holder';
 import { refuseImpossibleVm } from '@prox-ops/operations/lifecycle/possibleVm';
-import type { CauseKind } from '@prox-ops/operations/runtime/findings/causeKinds';
 import type { WayOut } from '@prox-ops/operations/runtime/findings/finding';
 import type { Step } from '@prox-ops/operations/step/step';
 import { saveDataDisk } from '@prox-ops/operations/storageSteps/dataDisks';
 import { OPTION_KINDS } from '@prox-ops/operations/vmOptions/optionTable';
 import { VM_TYPE } from '../../../../driver/engine/state/state';
-import { actionFor, type ActionId, ACTIONS } from '../../../../driver/plan/drift/actions';
+import { actionFor, ACTIONS } from '../../../../driver/plan/drift/actions';
 import { findManualChanges } from '../../../../driver/plan/drift/manualChanges';
 import type { ManualChange } from '../../../../driver/plan/drift/manualChange';
 import { manualHostPartChanges } from '../../../../driver/plan/drift/hostParts';
@@ -145,7 +144,7 @@ describe('what an owner does in Proxmox', () => {
   }
 
   const unprotect = `qm set ${HOLDER} --protection 0`;
-  const WITH_COMMANDS: [ActionId | CauseKind, code: string, ...done: string[]][] = [
+  const WITH_COMMANDS: [actionOrCause: string, code: string, ...done: string[]][] = [
     ['vm stopped', 'vm-down', `qm stop ${vmId}`],
     ['vm paused', 'vm-down', `qm suspend ${vmId}`],
     ['vm hibernates', 'vm-down', `qm suspend ${vmId} --todisk`],
@@ -342,7 +341,7 @@ describe('what an owner does in Proxmox', () => {
     await run(`qm stop ${vmId}`, `qm template ${vmId}`);
     const { manualChanges } = await compare();
     assert.equal(manualChanges[0]?.code, 'vm-converted');
-    const { first = [], command = [] } = adviceOf(manualChanges[0]!);
+    const { first = [], command = [] } = adviceOf(manualChanges[0]);
     assert.deepEqual(
       [...first, command].map(([, verb]) => verb),
       ['clone', 'set', 'destroy', 'restore-disk', 'roll'],

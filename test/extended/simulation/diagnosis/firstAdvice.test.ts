@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { BadDay } from '../../../simulation/histories/badDays/badDay';
+
+async function beforeUpgrade(cluster = {}): Promise<BadDay> {
+  const day = await BadDay.start(cluster);
+  await day.run('release v1.13.0 --kubernetes v1.34.1');
+  return day;
+}
+
+/** The VMs of c2 and w2 run on frey, and thor is off. */
+async function afterMigration(): Promise<BadDay> {
+  const day = await beforeUpgrade({ system: 'ceph', data: 'ceph' });
+  for (const vmId of ['102', '112']) await day.site.shell(['qm', 'migrate', vmId, 'frey', '--online'], 'thor');
+  await day.site.inProxmox(() => day.site.proxmox.byHand.killHost('thor'));
+  return day;
+}
+
+describe('the first advice', function () {
+  this.timeout(120_000);
+
+  it('of roll offers the host to which a VM was migrated, if its old host is off', async () => {
+    const day = await afterMigration();
+    const { exitCode, output } = await day.run('roll');
+    assert.equal(exitCode, 2, output);
+    assert.match(output, /VM of c2 was migrated from thor to frey[^]*set nodes\.c2\.host: frey[^]*Switch that host on/);
+    assert.match(output, /set nodes\.w2\.host: frey/);
+  });
+});

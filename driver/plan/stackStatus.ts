@@ -11,6 +11,7 @@ import { groupedBy } from '../run/format';
 import { clusterPorts } from '../engine/access/ports';
 import { type Comparison, differencesIn, type WithValues } from './drift/compare';
 import { compareNow } from './drift/compareNow';
+import { type Obstacles, obstaclesToEdits } from './drift/obstacles';
 import { planPorts } from './ports';
 import { failedReleaseFindings } from './rules/failedReleases';
 import type { StackView } from '../engine/view';
@@ -32,6 +33,7 @@ export interface StackStatus
   failedReleases?: Finding[];
   /** Nodes whose VM no longer exists. Kubernetes shows such a node as Ready for up to a minute. */
   withoutVm?: string[];
+  obstacles?: Obstacles;
   /** Why LINSTOR could not be asked. */
   linstorTrouble?: string | undefined;
 }
@@ -72,6 +74,7 @@ export async function stackStatus(view: StackView): Promise<StackStatus & WithVa
     held: heldNodes(config),
     failedReleases,
     withoutVm,
+    obstacles: obstaclesToEdits({ sides, facts, ...compared }),
     linstorTrouble: linstor && 'trouble' in linstor ? linstor.trouble : undefined,
   };
 }

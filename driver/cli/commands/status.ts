@@ -129,7 +129,8 @@ export function statusText(status: StackStatus, situation: SituationFinding | un
   });
   const table = textTable(['node', 'role', 'state', 'Talos', 'wanted', 'kubelet'], rows);
   const isIdle = !situation && !state.lease?.holder && !causes.some(hidesNodes);
-  const next = isIdle && edits.length > 0 && !causes.some(stopsRollouts) ? [rollLine(edits)] : [];
+  const { nodes: blocked = [], warnings = [] } = (isIdle ? status.obstacles : undefined) ?? {};
+  const next = isIdle && edits.length > 0 && !causes.some(stopsRollouts) ? [rollLine(edits, blocked)] : [];
   const unnamed = status.manualChanges.filter(
     (one) => !one.cause && !causes.some((cause) => haveSameDifference(cause, one)),
   );
@@ -141,8 +142,9 @@ export function statusText(status: StackStatus, situation: SituationFinding | un
     ...staleLines(status, situation),
     ...(waiting === undefined ? [] : [waiting]),
     ...(isIdle ? warningLines(status.failedReleases ?? []) : []),
-    ...next,
-    ...warningLines(unnamed),
+    ...(blocked.length > 0
+      ? [...warningLines([...unnamed, ...warnings]), ...next]
+      : [...next, ...warningLines(unnamed)]),
     ...kept,
     rollout,
   ].join('\n');

@@ -10,11 +10,13 @@ export function editLines(edits: readonly NodeDifference[]): string[] {
   return [...groups].map(([what, same]) => `${same.map(([node]) => node).join(', ')}: ${what}`);
 }
 
-/** Follows `editLines`. */
-export function rollLine(edits: readonly NodeDifference[]): string {
+/** Follows `editLines`. @param blocked nodes with an obstacle, which was printed before. */
+export function rollLine(edits: readonly NodeDifference[], blocked: string[] = []): string {
   const removed = edits.filter((one) => one.of === 'node' && one.setting === 'node' && one.wanted === undefined);
   const removal =
     removed.length > 0 ? `, which removes ${named(removed.map(({ node }) => node))} from the cluster` : '';
+  if (blocked.length > 0)
+    return `What is reported above about ${named(blocked)} can block the update. Fix that first. Then update the nodes${removal}: ${proxOps('roll')}`;
   return `To update them${removal}: ${proxOps('roll')}`;
 }
 

@@ -15,6 +15,10 @@ async function afterMigration(): Promise<BadDay> {
   return day;
 }
 
+function fillPool({ site }: BadDay): void {
+  site.proxmox.byHand.create({ name: 'media', host: 'thor', vmid: 500, options: { scsi0: 'local-lvm:4096' } });
+}
+
 describe('the first advice', function () {
   this.timeout(120_000);
 
@@ -24,5 +28,21 @@ describe('the first advice', function () {
     assert.equal(exitCode, 2, output);
     assert.match(output, /VM of c2 was migrated from thor to frey[^]*set nodes\.c2\.host: frey[^]*Switch that host on/);
     assert.match(output, /set nodes\.w2\.host: frey/);
+  });
+
+  it('of status is no roll while a holder and a host are out of reach', async () => {
+    const printed = await (await afterMigration()).status();
+    assert.doesNotMatch(printed, /To update them/);
+    assert.match(printed, /w2-data[^]*about c2 and w2 can block the update/);
+  });
+
+  it('of status is no roll while a storage is full, or a VM is locked', async () => {
+    const day = await beforeUpgrade();
+    assert.match(await day.status(), /To update them/);
+    await day.site.inProxmox(() => fillPool(day));
+    day.site.proxmox.site.vms.find(113)!.lock = 'snapshot';
+    const printed = await day.status();
+    assert.doesNotMatch(printed, /To update them/);
+    assert.match(printed, /local-lvm of thor is full[^]*qm unlock 113[^]*Fix that first/);
   });
 });

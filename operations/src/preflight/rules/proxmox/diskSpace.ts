@@ -50,11 +50,14 @@ export function diskSpaceFindings(site: ProxmoxSite, changes: NodeChange[], prep
 }
 
 /** A thin disk frees only what was written to it, and the waiting writes of the other VMs take that first. */
-function isFull(storage: SiteStorage): boolean {
+export function isFull(storage: SiteStorage): boolean {
   return storage.available && !reservesDisks(storage) && (storage.free ?? GIB) < GIB;
 }
 
-function fullStorage({ name, free = 0 }: SiteStorage, { name: node, host }: NodeChange): Finding {
+export function fullStorage(
+  { name, free = 0 }: SiteStorage,
+  { name: node, host }: Pick<NodeChange, 'name' | 'host'>,
+): Finding {
   return blocker('storage-full', {
     node,
     object: `storage ${name} on ${host}`,

@@ -90,16 +90,22 @@ function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding,
       message: `${change.name} cannot be changed, because its VM id ${change.vmId} now belongs to ${guest.template ? 'the template ' : ''}${guest.name || 'a guest without a name'} on ${guest.host}.`,
       next: person('Find out why before you delete anything.'),
     });
+  return lockFindings(change.name, guest);
+}
+
+/** @param guest the node's VM. */
+export function lockFindings(node: string, guest: SiteGuest): FindingOrList {
+  const about = { node, ...aboutVm(guest.vmid) };
   if (guest.lock === undefined) return [];
   if (guest.lock === 'backup')
     return warning('vm-in-backup', {
       ...about,
-      message: `${change.name} will be drained later, because a Proxmox backup has locked its VM ${change.vmId}.`,
+      message: `${node} will be drained later, because a Proxmox backup has locked its VM ${guest.vmid}.`,
       next: person(`The rollout waits up to ${LOCK_MINUTES} minutes for the backup.`),
     });
   return blocker('vm-locked', {
     ...about,
-    message: `${change.name} cannot be changed, because its VM ${change.vmId} has the lock '${guest.lock}' in Proxmox.`,
+    message: `${node} cannot be changed, because its VM ${guest.vmid} has the lock '${guest.lock}' in Proxmox.`,
     next: person(
       `Wait until that task (snapshot, clone, migration) ends. Only if it has failed, on ${guest.host}: qm unlock ${guest.vmid}`,
     ),

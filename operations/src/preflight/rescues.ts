@@ -42,7 +42,7 @@ export function rescueFacts(
 }
 
 /** Kubernetes shows a node as Ready for a while after its VM has stopped, so Proxmox must agree. */
-function isRunning({ name, vmId, metal }: NodeChange, { proxmox, kubernetes }: ClusterSnapshot): boolean {
+export function isRunning({ name, vmId, metal }: NodeChange, { proxmox, kubernetes }: ClusterSnapshot): boolean {
   const hasPower = metal ?? valueOf(proxmox)?.guests.some(({ vmid, running }) => vmid === vmId && running) ?? true;
   const nodes = valueOf(kubernetes)?.nodes ?? [];
   return hasPower && nodes.some((node) => node.metadata.name === name && holds(node, 'Ready'));

@@ -3,6 +3,7 @@ import type { Finding } from '../../runtime/findings/finding.js';
 import type { Processes } from '../../runtime/processes/processes.js';
 import { valueOf } from '../../runtime/read.js';
 import { aboutNode, concerns } from '../../runtime/findings/subject.js';
+import { followsFromSatellite } from '../../storage/linstor/causes.js';
 import { getsNewVm, isDrained, leavesService, replacesVm, waitsForCluster } from '../action.js';
 import { creatableFindings } from './proxmox/creatable.js';
 import { majorityFindings, noSnapshotFindings, toleranceFindings } from './etcd/etcd.js';
@@ -17,6 +18,7 @@ import type { Drain } from './pods/pods.js';
 import { clusterConditions, type PreconditionFacts } from '../preconditions.js';
 import { templateFindings, vmFindings } from './proxmox/proxmox.js';
 import type { NodeChange, PreflightRequest } from '../request.js';
+import { isRunning } from '../rescues.js';
 import { earlierNodeFindings } from './pods/returnWaits.js';
 import type { PreflightRule } from '../rule.js';
 import type { KubernetesState, ClusterSnapshot } from '../snapshot.js';
@@ -213,5 +215,9 @@ function conditionsOf({ snapshot, facts, rollout, unfinished }: ClusterInput): F
   // The finding about the lease says that these nodes are out of service. The pods that fail because of that are not ignored later.
   const isImplied = (one: Finding, node: string): boolean =>
     concerns(one, aboutNode(node)) || (one.topic === 'health' && one.severity === 'warning');
-  return found.filter((one) => !unfinished.some((node) => isImplied(one, node)));
+  // This run brings their satellites back. They may have no machine that the owner could start.
+  const down = changes.filter((change) => unfinished.includes(change.name) && !isRunning(change, snapshot));
+  return found
+    .filter((one) => !unfinished.some((node) => isImplied(one, node)))
+    .filter((one) => !down.some(({ name }) => followsFromSatellite(one, name)));
 }

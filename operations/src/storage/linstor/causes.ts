@@ -2,7 +2,7 @@ import { groupBy } from 'es-toolkit/array/groupBy';
 import type { LinstorResource } from '../../clients/linstor/types.js';
 import { listed } from '../../runtime/errors.js';
 import type { StorageKind } from '../../runtime/findings/causeKinds.js';
-import type { FindingWith } from '../../runtime/findings/finding.js';
+import type { Finding, FindingWith } from '../../runtime/findings/finding.js';
 import * as runbook from '../../runtime/findings/runbooks.js';
 import { person } from '../../runtime/findings/ways.js';
 import { counted, ended, named } from '../../runtime/words.js';
@@ -104,6 +104,11 @@ export function silentController(trouble: string): LinstorCause {
 
 export function removeFlags(node: string): string {
   return `Find out who set its flags, then remove them: linstor node restore ${node}`;
+}
+
+/** Whether the finding follows only from the offline satellite of this node. */
+export function followsFromSatellite({ next }: Finding, node: string): boolean {
+  return next?.text === bringOnline(node);
 }
 
 function bringOnline(nodes: string): string {

@@ -45,4 +45,16 @@ describe('the first advice', function () {
     assert.doesNotMatch(printed, /To update them/);
     assert.match(printed, /local-lvm of thor is full[^]*qm unlock 113[^]*Fix that first/);
   });
+
+  it('is not to start a node whose VM a run has deleted', async () => {
+    const day = await beforeUpgrade();
+    await day.run('roll --nodes c1,c2,c3');
+    day.outages.afterWrite(/DELETE .*\/qemu\/112/, () => fillPool(day));
+    assert.equal((await day.run('roll --nodes w2')).exitCode, 4);
+    await day.site.inProxmox(() => day.site.site.world.clock.delay(300_000));
+    const { warnings = [] } = (await day.site.plan()) ?? {};
+    const advice = JSON.stringify(warnings);
+    assert.match(advice, /Free some space/);
+    assert.doesNotMatch(advice, /Start the machine of w2/);
+  });
 });

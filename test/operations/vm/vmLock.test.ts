@@ -42,7 +42,7 @@ describe('a VM that a Proxmox backup has locked', () => {
     await step('turn');
     assert.ok(world.clock.elapsed() >= 45_000);
     assert.match(world.log, /A Proxmox backup has locked VM 8011\. Waiting up to 30 minutes[^]*all checks passed/);
-    assert.match(lockWaitIn(world.log) ?? '', /^A Proxmox backup .*8011.*\.$/);
+    assert.match(lockWaitIn(world.log) ?? '', /^A Proxmox backup .*8011.*'qm unlock 8011' on pve1\.$/);
   });
 
   it('stops the run at the limit, before the node is cordoned', async () => {

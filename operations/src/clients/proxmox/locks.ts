@@ -61,15 +61,19 @@ export async function outwaitLock(read: () => Promise<Lock | undefined>, wait: L
   return true;
 }
 
-function lockText({ vmId, lock }: Lock): string {
-  const task = lock === 'backup' ? 'backup' : `task (${lock})`;
-  return `A Proxmox ${task} has locked VM ${vmId}. ${LOCK_WAIT}`;
+/** A backup that was killed leaves its lock. The list of tasks cannot prove that: a token may see only its own. */
+function lockText({ vmId, host, lock }: Lock): string {
+  if (lock !== 'backup') return `A Proxmox task (${lock}) has locked VM ${vmId}. ${LOCK_WAIT}`;
+  return `A Proxmox backup has locked VM ${vmId}. ${LOCK_WAIT} If no backup is running, run 'qm unlock ${vmId}' on ${host}.`;
 }
 
 /** The line about a wait in the output of the engine, without its prefix `[node] step:`. */
 export function lockWaitIn(output: string): string | undefined {
   const line = output.split('\n').find((one) => one.includes(LOCK_WAIT));
-  return line?.slice(0, line.indexOf(LOCK_WAIT) + LOCK_WAIT.length).replace(/^.*[\]:] /, '');
+  if (line === undefined) return undefined;
+  const [before = '', after = ''] = line.split(LOCK_WAIT);
+  const [advice = ''] = /^ If no backup .*?' on [\w-]+\./.exec(after) ?? [];
+  return `${before.replace(/^.*[\]:] /, '')}${LOCK_WAIT}${advice}`;
 }
 
 /** `outwaitLock` for the VM with this id, on whatever host it is. A VM that does not exist has no lock. */

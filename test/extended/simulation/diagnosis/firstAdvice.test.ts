@@ -57,4 +57,11 @@ describe('the first advice', function () {
     assert.match(advice, /Free some space/);
     assert.doesNotMatch(advice, /Start the machine of w2/);
   });
+
+  it('about the lock of a backup names qm unlock before the wait', async () => {
+    const day = await beforeUpgrade();
+    day.site.proxmox.site.vms.find(101)!.lock = 'backup';
+    assert.match(await day.status(), /If no backup is running, run on odin: qm unlock 101/);
+    assert.match((await day.run('roll')).printed, /qm unlock 101[^]*c1 \(1 of 6\)/);
+  });
 });

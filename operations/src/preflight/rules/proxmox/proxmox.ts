@@ -6,7 +6,7 @@ import { gib } from '../../../storage/linstor/placement.js';
 import { LOST_STATE } from '../../../runtime/findings/runbooks.js';
 import { keepsVm } from '../../action.js';
 import { refusedId } from './creatable.js';
-import { findingsAbout, type Finding, type FindingOrList } from '../../../runtime/findings/finding.js';
+import { findingsAbout, type Finding, type FindingOrList, type WayOut } from '../../../runtime/findings/finding.js';
 import type { PreflightRequest, PreparedTemplate, NodeChange } from '../../request.js';
 import { missingDevices, type VmDevices } from './hostDevices.js';
 import { proxOps } from '../../../runtime/findings/remedy.js';
@@ -101,7 +101,7 @@ export function lockFindings(node: string, guest: SiteGuest): FindingOrList {
     return warning('vm-in-backup', {
       ...about,
       message: `${node} will be drained later, because a Proxmox backup has locked its VM ${guest.vmid}.`,
-      next: person(`The rollout waits up to ${LOCK_MINUTES} minutes for the backup.`),
+      next: waitForBackup(guest),
     });
   return blocker('vm-locked', {
     ...about,
@@ -110,6 +110,12 @@ export function lockFindings(node: string, guest: SiteGuest): FindingOrList {
       `Wait until that task (snapshot, clone, migration) ends. Only if it has failed, on ${guest.host}: qm unlock ${guest.vmid}`,
     ),
   });
+}
+
+function waitForBackup({ vmid, host }: Pick<SiteGuest, 'vmid' | 'host'>): WayOut {
+  return person(
+    `The rollout waits up to ${LOCK_MINUTES} minutes for the backup. If no backup is running, run on ${host}: qm unlock ${vmid}`,
+  );
 }
 
 function newMachine(site: ProxmoxSite, change: NodeChange, prepare: PreparedTemplate[]): Finding[] {
@@ -184,9 +190,7 @@ function lockedTemplate(
     return warning('template-in-backup', {
       ...about,
       message: `${name} will get its new VM later, because a Proxmox backup has locked its template ${vmid}.`,
-      next: person(
-        `The rollout waits up to ${LOCK_MINUTES} minutes for the backup. If no backup is running, run on ${host}: qm unlock ${vmid}`,
-      ),
+      next: waitForBackup({ vmid, host }),
     });
   return blocker('template-locked', {
     ...about,

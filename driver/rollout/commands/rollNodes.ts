@@ -15,7 +15,7 @@ import { afterSettings, outOfTime, stopped, type Result } from '../common/outcom
 import type { RollOptions } from '../common/update';
 import { changeBatch } from '../methods/changeBatch';
 import { readNamesInProgress } from '../methods/nodesInProgress';
-import { afterRollback } from '../methods/rollback';
+import { afterRollback, silentOnBothReleases } from '../methods/rollback';
 import type { Continuation } from './continuation';
 import { changeInOrder, toContinue } from './loop';
 
@@ -143,7 +143,8 @@ async function adviceAfter(
   const isUpgrade = batch.some(({ action }) => action === 'upgrade');
   const causes = isUpgrade ? await causesOfUpgrade(options.stack).catch(() => []) : [];
   const next = causes.length > 0 ? causeLines(causes).join('\n') : `Fix the cause, then run ${continuation.command()}`;
-  return `The change of ${names} is not finished. ${next}`;
+  const silent = batch.flatMap(({ name }) => silentOnBothReleases(options, name));
+  return [`The change of ${names} is not finished.`, ...silent, next].join(' ');
 }
 
 function listOf(batch: PlannedNode[]): string {

@@ -64,4 +64,15 @@ describe('the first advice', function () {
     assert.match(await day.status(), /If no backup is running, run on odin: qm unlock 101/);
     assert.match((await day.run('roll')).printed, /qm unlock 101[^]*c1 \(1 of 6\)/);
   });
+
+  it('does not blame the release if the previous one stays silent, too', async () => {
+    const day = await beforeUpgrade();
+    const { machines } = day.site.site.world;
+    const [hasUplink, old] = [machines.hasUplink.bind(machines), machines.of('c1')];
+    machines.hasUplink = (vm) => hasUplink(vm) && (vm.vmId !== 101 || vm === old);
+    const { exitCode, output, printed } = await day.run('roll');
+    assert.equal(exitCode, 4, printed);
+    assert.match(printed, /rolling back/);
+    assert.match(output, /the release is not the cause\. Check that no other device has taken the address 127\./);
+  });
 });

@@ -12,7 +12,7 @@ type GoProgram = Pick<ToolSpec, 'name' | 'recipe'>;
 /** The installed Go. */
 export interface GoInstallation {
   readonly program: string;
-  /** For example 'go1.26.8'. */
+  /** For example 'go1.27.5'. */
   readonly version: string;
   /** For example 'linux/amd64'. */
   readonly platform: string;
@@ -36,7 +36,7 @@ export async function findGo(
   }
 }
 
-/** The Go version that go.mod requires, for example '1.26.1'. */
+/** The Go version that go.mod requires, for example '1.27.0'. */
 export function requiredGo(recipe: GoRecipe): string {
   const file = join(recipe.moduleDir, 'go.mod');
   const version = /^go (\S+)$/m.exec(readFileSync(file, 'utf8'))?.[1];

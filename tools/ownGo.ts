@@ -9,14 +9,14 @@ import type { Download } from './spec';
 /* A Go for machines that have none, or one that is too old. It stays in the cache, and is on no PATH. */
 
 export interface GoRelease {
-  /** For example 'go1.26.8'. */
+  /** For example 'go1.27.5'. */
   readonly version: string;
   readonly download: Download;
   /** The package of conda-forge. It may be older, because any Go can fetch a newer one from Go's module proxy. */
   readonly conda: string;
 }
 
-const VERSION = 'go1.26.8';
+const VERSION = 'go1.27.5';
 const ARCHIVE = `https://dl.google.com/go/${VERSION}.${process.platform}-${process.arch === 'x64' ? 'amd64' : process.arch}.tar.gz`;
 
 /** At least as new as the line `go` of each go.mod. */

@@ -1,7 +1,7 @@
 // Talos 1.14. v1.12.mod is the same for Talos 1.12.
 module prox-ops.local/talos-config
 
-go 1.26.5
+go 1.27.0
 
 require github.com/siderolabs/talos/pkg/machinery v1.14.1
 

@@ -1,6 +1,6 @@
 module prox-ops.local/talos-config
 
-go 1.26.1
+go 1.27.0
 
 require github.com/siderolabs/talos/pkg/machinery v1.12.6
 

@@ -1,7 +1,7 @@
 // actionlint checks the workflows in .github/ (.ci/run).
 module prox-ops.local/lab/tools/actionlint
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/rhysd/actionlint/cmd/actionlint
 

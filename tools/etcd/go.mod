@@ -1,7 +1,7 @@
 // The etcd server for the lab's Kubernetes API. The program is the server module itself; the root module holds none.
 module prox-ops.local/lab/tools/etcd
 
-go 1.26.0
+go 1.27.0
 
 tool go.etcd.io/etcd/server/v3
 

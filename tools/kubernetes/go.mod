@@ -4,7 +4,7 @@
 // replace lines. So each of them is pinned here to the published module of the same release (v1.36.3 is v0.36.3 there).
 module prox-ops.local/lab/tools/kubernetes
 
-go 1.26.0
+go 1.27.0
 
 godebug default=go1.26
 

@@ -1,7 +1,7 @@
 // kwok keeps the lab's Kubernetes nodes and pods alive without a kubelet.
 module prox-ops.local/lab/tools/kwok
 
-go 1.26.0
+go 1.27.0
 
 tool sigs.k8s.io/kwok/cmd/kwok
 

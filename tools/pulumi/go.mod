@@ -1,7 +1,7 @@
 // The pulumi command line. A newer engine supports the older SDK of package.json.
 module prox-ops.local/lab/tools/pulumi
 
-go 1.26.6
+go 1.27.0
 
 tool github.com/pulumi/pulumi/pkg/v3/cmd/pulumi
 

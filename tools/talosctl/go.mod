@@ -5,7 +5,7 @@
 // builds with the originals.
 module prox-ops.local/lab/tools/talosctl
 
-go 1.26.1
+go 1.27.0
 
 replace (
 	github.com/coredns/coredns => github.com/siderolabs/coredns v1.14.53

@@ -1,7 +1,7 @@
 // The Versity S3 gateway is the lab's S3-compatible server: a folder as versioned buckets.
 module prox-ops.local/lab/tools/versitygw
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/versity/versitygw/cmd/versitygw
 

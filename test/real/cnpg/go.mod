@@ -1,7 +1,7 @@
 // The CloudNativePG operator, for postgres.test.ts.
 module prox-ops.local/test/cnpg
 
-go 1.26.6
+go 1.27.0
 
 tool github.com/cloudnative-pg/cloudnative-pg/cmd/manager
 

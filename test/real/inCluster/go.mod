@@ -1,7 +1,7 @@
 // The controller and the executor of Argo Workflows, for handover.test.ts.
 module prox-ops.local/test/argo
 
-go 1.26.6
+go 1.27.0
 
 tool (
 	github.com/argoproj/argo-workflows/v4/cmd/argoexec

@@ -1,7 +1,7 @@
 // Flux's source and kustomize controllers, for test/e2e/flux.test.ts.
 module prox-ops.local/test/flux
 
-go 1.26.6
+go 1.27.0
 
 replace github.com/fluxcd/pkg/artifact => github.com/fluxcd/pkg/artifact v0.18.0
 

@@ -1,7 +1,7 @@
 // Kubernetes refers to its own modules as v0.0.0, so each needs a replace line, as in tools/kubernetes.
 module prox-ops.local/lab/real/agnhost
 
-go 1.26.0
+go 1.27.0
 
 replace (
 	k8s.io/api => k8s.io/api v0.36.3

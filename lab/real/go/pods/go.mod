@@ -1,7 +1,7 @@
 // Programs that run in pods. Most libraries have the versions of ../talos-1.13, so they are compiled once.
 module prox-ops.local/lab/real/pods
 
-go 1.26.1
+go 1.27.0
 
 require (
 	github.com/coredns/coredns v1.14.2

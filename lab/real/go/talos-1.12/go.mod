@@ -1,7 +1,7 @@
 // Talos 1.12, the release before an upgrade. Most libraries have the versions of ../talos-1.13, so they are compiled once.
 module prox-ops.local/lab/real/talos-1.12
 
-go 1.26.1
+go 1.27.0
 
 replace (
 	github.com/coredns/coredns => github.com/siderolabs/coredns v1.14.53

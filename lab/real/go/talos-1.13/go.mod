@@ -2,7 +2,7 @@
 // The replace lines are Talos' own: Go honours only those of the main module.
 module prox-ops.local/lab/real/talos-1.13
 
-go 1.26.1
+go 1.27.0
 
 replace (
 	github.com/coredns/coredns => github.com/siderolabs/coredns v1.14.53

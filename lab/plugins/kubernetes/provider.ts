@@ -16,7 +16,7 @@ const RELEASE = 'kubernetes:helm.sh/v3:Release';
 /** The Kubernetes provider, with server-side apply. */
 export class KubernetesProvider implements Provider {
   readonly name = 'kubernetes';
-  readonly version = '4.34.1';
+  readonly version = '4.34.2';
 
   private configured: Cluster | Error = new Error('kubernetes: the provider is not configured');
   private readonly object = new ObjectResource(() => this.cluster());

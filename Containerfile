@@ -3,7 +3,7 @@
 #   target runner  for jobs of GitHub's self-hosted runner
 # The image has no stack files: prox-ops-project adds them.
 
-FROM node:24-bookworm-slim@sha256:d6aa754f16b3197301076f047b5def2f02ea1dbbc2ca920407d46d7ec7f87b20 AS build
+FROM node:26-bookworm-slim@sha256:86f07bc9c5dce4578cf37e5a418b7bfc7f817cda25cde66e2b66e95ed86c4567 AS build
 ENV PROX_OPS_CACHE=/tmp/tools PROX_OPS_TOOLS_FROM_PATH=0 PULUMI_HOME=/opt/pulumi-home PULUMI_SKIP_UPDATE_CHECK=true
 RUN apt-get update \
   && apt-get install --yes --no-install-recommends ca-certificates curl \
@@ -41,7 +41,7 @@ RUN node -e "require('@pulumi/pulumi/automation').PulumiCommand.install({ root: 
 # Only root can read the folders that Pulumi has made, and the files of a clone with a strict umask.
 RUN find /opt ! -perm -o=r -exec chmod a+rX {} +
 
-FROM node:24-bookworm-slim@sha256:d6aa754f16b3197301076f047b5def2f02ea1dbbc2ca920407d46d7ec7f87b20 AS driver
+FROM node:26-bookworm-slim@sha256:86f07bc9c5dce4578cf37e5a418b7bfc7f817cda25cde66e2b66e95ed86c4567 AS driver
 ENV PATH=/opt/prox-ops/node_modules/.bin:/opt/pulumi/bin:/opt/bin:$PATH
 ENV PROX_OPS_PLUGINS=/opt/pulumi-home/plugins PULUMI_SKIP_UPDATE_CHECK=true
 # npm needs git for a project that has prox-ops from a Git URL. Pulumi needs the name of its user to lock the state.
@@ -58,6 +58,11 @@ CMD ["prox-ops", "--help"]
 FROM ghcr.io/actions/actions-runner:2.336.0@sha256:0cfdcc701ce933c6d243c6b0b2da767366dc9f2e99961d4c3754b0b78084cdda AS runner
 ENV PATH=/opt/prox-ops/node_modules/.bin:/opt/pulumi/bin:/opt/bin:/opt/node/bin:$PATH
 ENV PROX_OPS_PLUGINS=/opt/pulumi-home/plugins PULUMI_SKIP_UPDATE_CHECK=true
+# Node needs this library.
+USER root
+RUN apt-get update \
+  && apt-get install --yes --no-install-recommends libatomic1 \
+  && rm -rf /var/lib/apt/lists/*
 COPY --from=build /opt /opt
 # node, npm and npx.
 COPY --from=build /usr/local /opt/node

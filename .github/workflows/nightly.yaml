@@ -77,8 +77,6 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-        with:
-          node: 24 # A schedule takes 40 % less time than with Node 20.
       # Each night runs other schedules.
       - run: npm run simulate -- --minutes 60 --from "${GITHUB_RUN_NUMBER}0000000" --findings simulation.json
         continue-on-error: true # A later step opens an issue with the seed.

@@ -5,7 +5,9 @@ import { satisfies } from 'semver';
 import { defaultCacheDirectory } from '../../tools/locations';
 
 /** For machines whose own Node is too old for Renovate or npm. conda-forge and npm both have this version. */
-const NODE = '24.16.0';
+const NODE = '26.10.0';
+/** Of the oldest minor release that package.json allows. */
+const OLDEST_NODE = '20.19.6';
 export const NPM_INSTALL = [
   'install',
   '--no-package-lock',
@@ -34,22 +36,29 @@ export function nodeFor(home: string, program: string): string {
   return pinnedNode();
 }
 
-/** A Node that caches compiled code: the running one, or the pinned one. */
-export function cachingNode(): string {
-  return satisfies(process.version, '>=22.8') ? process.execPath : pinnedNode();
+export function oldestNode(): string {
+  return pinnedNode(OLDEST_NODE);
 }
 
-export function pinnedNode(): string {
+export function pinnedNode(version = NODE): string {
   if (spawnSync('micromamba', ['--version']).status === 0) {
-    const create = ['create', '--yes', '--quiet', '--override-channels', '--channel', 'conda-forge', `nodejs=${NODE}`];
-    const folder = cached(`conda-node-${NODE}`, (draft) => {
+    const create = [
+      'create',
+      '--yes',
+      '--quiet',
+      '--override-channels',
+      '--channel',
+      'conda-forge',
+      `nodejs=${version}`,
+    ];
+    const folder = cached(`conda-node-${version}`, (draft) => {
       install('micromamba', [...create, '--prefix', join(draft, 'env')], draft);
     });
     return join(folder, 'env/bin/node');
   }
   const name = `node-${process.platform}-${process.arch}`;
-  const folder = cached(`npm-node-${NODE}`, (draft) => {
-    install('npm', [...NPM_INSTALL, '--prefix', draft, `${name}@${NODE}`], draft);
+  const folder = cached(`npm-node-${version}`, (draft) => {
+    install('npm', [...NPM_INSTALL, '--prefix', draft, `${name}@${version}`], draft);
   });
   return join(folder, 'node_modules', name, 'bin/node');
 }

@@ -4,15 +4,12 @@ inputs:
   lab:
     description: Whether the job runs the lab
     default: 'false'
-  node:
-    description: Version of Node
-    default: '20'
 runs:
   using: composite
   steps:
     - uses: actions/setup-node@39370e3970a6d050c480ffad4ff0ed4d3fdee5af # v4.1.0
       with:
-        node-version: ${{ inputs.node }}
+        node-version: 26
         cache: npm
     - if: inputs.lab == 'true'
       uses: actions/setup-go@41dfa10bad2bb2ae585af6ee5bb4d7d973ad74ed # v5.1.0

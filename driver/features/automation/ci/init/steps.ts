@@ -97,7 +97,7 @@ const ALLOW_GIT = 'if npm config get allow-git | grep -qx none; then export npm_
 /** Steps that install the packages of the checkout. A self-hosted runner need not have Node. */
 export const NODE = `- uses: ${ACTIONS.node}
         with:
-          node-version: 24
+          node-version: 26
       - name: Install the packages
         run: |
           ${ALLOW_GIT}

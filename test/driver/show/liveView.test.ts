@@ -13,7 +13,7 @@ describe('driver/show/live', () => {
   /** Runs a view on a terminal of this size. @returns its output. */
   function outputFor(size: { columns: number; rows: number }, warnings: Finding[] = [], message?: string): string {
     const log = new RunLog(folder.path, 'run');
-    const screen = Object.assign(new PassThrough(), size, { isTTY: true });
+    const screen = Object.assign(new PassThrough({ encoding: 'utf8' }), size, { isTTY: true });
     const view = liveView(log, screen as unknown as NodeJS.WriteStream);
     log.emit(OPENED);
     for (let plans = 0; plans < 2; plans++) log.emit({ type: 'preflight', blockers: [], warnings, replicas: {} });
@@ -43,7 +43,7 @@ describe('driver/show/live', () => {
 
   it('prints a hint above the picture and in full, however it is worded', () => {
     const log = new RunLog(folder.path, 'run');
-    const screen = Object.assign(new PassThrough(), { columns: 30, rows: 30, isTTY: true });
+    const screen = Object.assign(new PassThrough({ encoding: 'utf8' }), { columns: 30, rows: 30, isTTY: true });
     const view = liveView(log, screen as unknown as NodeJS.WriteStream);
     log.emit(OPENED);
     log.hint('w1', 'Its VM is on a bridge that does not reach this machine.');

@@ -45,7 +45,7 @@ describe('driver/show', () => {
   });
 
   it('prints no event in a log once the view is closed', () => {
-    const [out, listeners] = [new PassThrough(), [] as ((event: LoggedEvent) => void)[]];
+    const [out, listeners] = [new PassThrough({ encoding: 'utf8' }), [] as ((event: LoggedEvent) => void)[]];
     const view = plainView({ listen: (one) => void listeners.push(one) } as RunLog, out);
     const interrupt = (message: string) => record({ type: 'run.interrupted', message }).forEach(listeners[0]!);
     interrupt('Stopping.');

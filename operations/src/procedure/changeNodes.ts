@@ -67,6 +67,11 @@ export const STOPPED = 'The change was stopped on request.';
  * be evicted twice. LINSTOR could also keep its volume's tie breaker there, so that the two nodes could not be down together.
  */
 const BATCH_STAGES = ['check', 'cordon', 'leave'] as const;
+const FAILED_TO = {
+  check: 'did not pass its first check',
+  cordon: 'could not be cordoned',
+  leave: 'could not be drained',
+};
 
 /** A node that has begun to leave, and has not ended yet. */
 interface Attempt {
@@ -99,7 +104,7 @@ export async function takeOutOfService(batch: ChangeMethod[], run: Run): Promise
       begun.set(method, node);
       if (!node.cause && !run.signal?.aborted) continue;
       // A node that has not failed itself is stopped with the others.
-      const why = node.cause ? `${method.name} of the same batch could not be drained.` : STOPPED;
+      const why = node.cause ? `${method.name} of the same batch ${FAILED_TO[stage]}.` : STOPPED;
       const stopped = [...begun.values()].map((one): Attempt =>
         one.cause ? one : { ...one, cause: 'stop', error: why },
       );
@@ -142,10 +147,10 @@ async function conclude(nodes: Attempt[], run: Run): Promise<Ending> {
 }
 
 /** Asks the method how far the change has come, and `decideRecovery` what follows. */
-async function decide(node: Attempt, { signal }: Pick<Run, 'signal'>): Promise<Decided> {
+async function decide(node: Attempt, { signal }: Run): Promise<Decided> {
   const { method, cause } = node;
   if (cause === undefined) return { method, action: 'finish' };
-  // Ctrl-C makes an update fail, which says nothing about the node.
+  // Ctrl-C makes an update fail, which says nothing about the node. It does not interrupt a join.
   const known =
     cause === 'failure' && signal?.aborted ? { cause: 'stop' as const, error: STOPPED } : { ...node, cause };
   try {
@@ -161,7 +166,8 @@ async function decide(node: Attempt, { signal }: Pick<Run, 'signal'>): Promise<D
 /** Returns a node to service as it was. */
 async function restore(node: Decided, run: Run): Promise<Ending> {
   const { method, cause, progress } = node;
-  const losesLogs = cause === 'failure' && progress?.machine === 'changed' && method.keepsLogs !== true;
+  const hasFailed = cause === 'failure' || cause === 'failed join';
+  const losesLogs = hasFailed && progress?.machine === 'changed' && method.keepsLogs !== true;
   if (losesLogs) await run.keepEvidence?.(method.name);
   run.report('returning the node to service', method.name);
   const restoring = await attempt(method, () => method.restore());
@@ -176,12 +182,7 @@ async function finish({ method, error, reason }: Decided, run: Run): Promise<Dec
   if (error !== undefined && reason !== undefined)
     run.report(`${ended(reasonOf(error))} This node is finished first. ${reason}`, method.name);
   const joining = await attempt(method, () => method.join().then(method.record));
-  if (!joining.cause) return undefined;
-  // Ctrl-C does not interrupt a join, so the failure is real.
-  const failure = await decide(joining, {});
-  // It is not finished a second time, and only a reversible method can still restore it.
-  const goesBack = failure.action === (method.isReversible ? 'restore' : 'roll back');
-  return goesBack ? failure : { ...joining, action: 'hold' };
+  return joining.cause && decide({ ...joining, cause: 'failed join' }, run);
 }
 
 /** Comes last, because a rollback needs the other nodes of the batch. */

@@ -31,10 +31,11 @@ export interface RollbackFacts {
 export interface RecoveryFacts extends ChangeProgress {
   /**
    * - failure: its method has thrown.
+   * - failed join: its method has thrown while the node was being finished.
    * - stop: Ctrl-C, or something else failed, such as another node of its batch.
    * - resume, abort: that command has found the node as it is.
    */
-  cause: 'failure' | 'stop' | 'resume' | 'abort';
+  cause: 'failure' | 'failed join' | 'stop' | 'resume' | 'abort';
   /** See `ChangeMethod`. */
   isReversible?: boolean | undefined;
 }
@@ -59,6 +60,7 @@ export function notRolledBack(why: string): string {
 /** What happens to a node whose change did not simply succeed. The first case that applies decides. */
 export function decideRecovery(node: string, facts: RecoveryFacts): RecoveryDecision {
   const { cause, machine, failed, onlyForwards, isReversible } = facts;
+  if (cause === 'failed join') return afterFailedJoin(facts);
   // Its first check has refused, so there is nothing to undo.
   if (machine === 'untouched') return { action: 'refuse' };
   // New settings have failed. Restoring reverts them, however far the change has come.
@@ -81,6 +83,13 @@ export function decideRecovery(node: string, facts: RecoveryFacts): RecoveryDeci
   if (machine === 'deleting') return { action: 'hold' };
   // If the deletion has failed, but the VM is gone, someone else has deleted it. The next VM can be created.
   return { action: failed === 'delete VM' ? 'finish' : 'roll back' };
+}
+
+/** The node is not finished a second time, and only a reversible method can still restore it. */
+function afterFailedJoin({ machine, failed, onlyForwards, isReversible }: RecoveryFacts): RecoveryDecision {
+  if (isReversible && machine !== 'untouched') return { action: 'restore' };
+  const hasNewMachineFailed = machine === 'changed' && failed !== undefined && failed !== 'delete VM';
+  return hasNewMachineFailed ? { action: 'roll back' } : { action: 'hold', reason: onlyForwards };
 }
 
 /** @param othersOut other nodes of its batch stay out of service. @returns undefined if the failed node is rolled back. */

@@ -82,6 +82,16 @@ describe('the procedure for a batch of nodes', () => {
       assert.equal(calls.join(', '), expected);
     });
 
+  for (const [stage, why] of [
+    ['check', 'did not pass its first check'],
+    ['cordon', 'could not be cordoned'],
+    ['leave', 'could not be drained'],
+  ] as const)
+    it(`says that another node of the batch ${why}`, async () => {
+      await takeOutOfService([method('a'), { ...method('b'), [stage]: () => Promise.reject(new Error('no')) }], run);
+      assert.equal(messages.at(-1), `b of the same batch ${why}.`);
+    });
+
   const stopped = (or: 'abort' | 'roll back') =>
     new StepError('a', 'drain', {
       message: 'A pod stays.',
@@ -162,6 +172,27 @@ describe('the procedure for a batch of nodes', () => {
     const unknown = { ...method('a', UNHEALTHY, 'change'), inspect: () => Promise.reject(new Error('no answer')) };
     assert.equal(await changeNodes([unknown], run), 'unfinished');
     assert.deepEqual(messages, ['change failed\nno answer']);
+  });
+
+  it('says why it holds a node whose join has failed', async () => {
+    await changeNodes(
+      [{ ...method('a', UNHEALTHY, 'join'), inspect: () => Promise.reject(new Error('no answer')) }],
+      run,
+    );
+    assert.equal(messages.at(-1), 'join failed\nno answer');
+    await changeNodes([method('a', { machine: 'old', failed: 'drain', onlyForwards: 'etcd is newer.' }, 'join')], run);
+    assert.equal(messages.at(-1), 'join failed\netcd is newer.');
+  });
+
+  it('holds a node after a failed join, unless its new machine has failed or its change is reversible', async () => {
+    for (const machine of ['untouched', 'old', 'deleting', 'changed', 'off'] as const)
+      for (const failed of [undefined, 'delete VM', 'health'] as const) {
+        const node = method('a', { machine, failed }, 'join');
+        const isAtFault = machine === 'changed' && failed === 'health';
+        assert.equal(await changeNodes([node], run), isAtFault ? 'rolled back' : 'unfinished');
+        const reverted = await changeNodes([{ ...node, isReversible: true }], run);
+        assert.equal(reverted, machine === 'untouched' ? 'unfinished' : 'restored');
+      }
   });
 
   it('never restores a node that can only go forwards: abort holds it, and resume finishes it', async () => {

@@ -339,7 +339,7 @@ export const NAMED: Record<string, Omit<Schedule, 'seed'>> = {
     nodes: ['w3'],
     method: 'restart',
     events: [
-      at('etcd join w3', 1, { kind: 'by hand', what: 'delete node', node: 'w3' }),
+      at('restore w3', 1, { kind: 'by hand', what: 'delete node', node: 'w3' }),
       at('roll', 1, { kind: 'bad machine', how: 'memory' }),
     ],
   },

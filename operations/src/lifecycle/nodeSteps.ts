@@ -1,7 +1,7 @@
 import type { LifecycleStep, StepContext, Watch, WhenPassed } from '../runtime/contract/contract.js';
 import { OWN_RUN, type Step, type StepDeps, type StepInputs } from '../step/step.js';
 import { continueStep, join, leave, stepWithoutLease } from './steps.js';
-import { entryOf, LIFECYCLE, stepsFor, type InPlacePhase } from '../runtime/contract/table.js';
+import { entryOf, stepsFor, stepsOf, type InPlacePhase } from '../runtime/contract/table.js';
 
 export interface InPlaceOptions {
   /** Its signal stops the change only before the machine is touched; then the node is restored. */
@@ -47,10 +47,11 @@ export class NodeSteps {
         );
   }
 
-  /** Runs the steps from the bottom of the table up. A join does nothing when its leave never ran. */
+  /** Runs those steps that the node's role has, from the bottom of the table up. A join does nothing when its leave never ran. */
   async join(steps: LifecycleStep[], inputs = this.inputs, ctx: Partial<StepContext> = {}): Promise<void> {
-    for (const { step, joining } of LIFECYCLE.filter((one) => steps.includes(one.step)).reverse())
-      await this.phase(joining, () => join(step, inputs, { ...this.unstoppable, ...ctx }, this.deps));
+    const ofRole = stepsOf(inputs.node.role).filter((step) => steps.includes(step));
+    for (const step of ofRole.reverse())
+      await this.phase(entryOf(step).joining, () => join(step, inputs, { ...this.unstoppable, ...ctx }, this.deps));
   }
 
   /** Allows replicas and pods on a running node again, checks the cluster's health, and releases the lease. */

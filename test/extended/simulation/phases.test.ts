@@ -15,7 +15,9 @@ const NEW_VM: Outcomes = {
 };
 const RETURNS: Outcomes = { restore: 'unfinished', uncordon: 'unfinished', health: 'unfinished' };
 const JOINS: Outcomes = { join: 'unfinished', 'etcd join': 'unfinished', ...RETURNS };
-const TAKEN_BACK = Object.fromEntries(Object.keys(JOINS).map((phase) => [phase, 'restored' as const]));
+const WORKER_JOINS: Outcomes = { join: 'unfinished', ...RETURNS };
+const takenBack = (joins: Outcomes): Outcomes =>
+  Object.fromEntries(Object.keys(joins).map((phase) => [phase, 'restored']));
 
 /** By method: all phases of its first node, and the outcome if a request fails in one. That is never the node's fault. */
 const METHODS: Record<string, [RollRequest, Outcomes]> = {
@@ -33,7 +35,7 @@ const METHODS: Record<string, [RollRequest, Outcomes]> = {
   ],
   'a reboot': [
     { nodes: ['w1'], method: 'reboot', keepsDisks: true },
-    { preflight: 'refused', ...DRAINS, 'etcd quorum': 'restored', change: 'unfinished', ...JOINS },
+    { preflight: 'refused', ...DRAINS, 'etcd quorum': 'restored', change: 'unfinished', ...WORKER_JOINS },
   ],
   'new settings': [
     { nodes: ['c2'], method: 'apply' },
@@ -48,12 +50,12 @@ const METHODS: Record<string, [RollRequest, Outcomes]> = {
       'etcd quorum': 'restored',
       change: 'restored',
       configure: 'restored',
-      ...TAKEN_BACK,
+      ...takenBack(WORKER_JOINS),
     },
   ],
   'a restart': [
     { nodes: ['w1'], method: 'restart', keepsDisks: true },
-    { preflight: 'refused', ...DRAINS, 'etcd quorum': 'restored', change: 'restored', ...TAKEN_BACK },
+    { preflight: 'refused', ...DRAINS, 'etcd quorum': 'restored', change: 'restored', ...takenBack(WORKER_JOINS) },
   ],
   'a patch that needs a reboot': [
     { nodes: ['c2'], method: 'staged' },
@@ -63,7 +65,7 @@ const METHODS: Record<string, [RollRequest, Outcomes]> = {
       'etcd quorum': 'restored',
       change: 'restored',
       configure: 'restored',
-      ...TAKEN_BACK,
+      ...takenBack(JOINS),
     },
   ],
   'a Kubernetes update': [

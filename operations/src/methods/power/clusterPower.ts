@@ -17,7 +17,7 @@ import type { ChangeProgress } from '../../procedure/recovery.js';
 import { messageOf, onError, PreconditionFailed } from '../../runtime/errors.js';
 import { until, type PollResult } from '../../runtime/time/waiting.js';
 import { powerOff, powerOn, type Power } from '../../vm/machinePower.js';
-import { stepsFor, stepsOf } from '../../runtime/contract/table.js';
+import { stepsFor } from '../../runtime/contract/table.js';
 import { named, ended } from '../../runtime/words.js';
 import { howToAccept, proxOps } from '../../runtime/findings/remedy.js';
 import { ownMachine } from '../../node/ownMachine.js';
@@ -155,8 +155,7 @@ export class ClusterPower implements ChangeMethod {
     );
     for (const steps of all)
       if (await steps.withoutLease('start', isUnregistered)) await steps.underLease('start', registerAgain);
-    for (const steps of all)
-      await steps.join(stepsFor('machine').filter((step) => stepsOf(steps.inputs.node.role).includes(step)));
+    for (const steps of all) await steps.join(stepsFor('machine'));
     await all[0]?.withoutLease('health', (step) => this.expectHealthy(step));
   }
 

@@ -99,7 +99,7 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
   it('drains the node, reboots it and restores it', async () => {
     assert.deepEqual(await change('w1', REBOOT), { outcome: 'changed' });
     const out = ['preflight', 'drain', 'evacuate', 'etcd quorum', 'change'];
-    assert.deepEqual(phases, [...out, 'join', 'etcd join', 'restore', 'uncordon', 'health']);
+    assert.deepEqual(phases, [...out, 'join', 'restore', 'uncordon', 'health']);
     assert.deepEqual(world.talos.writes, [`reboot ${addressOf('w1')} default`]);
     assert.match(world.log, /no replica left in lvm-thick/);
     assertInService();

@@ -165,6 +165,8 @@ export interface GatedChange {
   needs?: ChangeRequirement[];
   /** It has no pods left: a run has it out of service, or its VM is gone. */
   isOut?: boolean;
+  /** An earlier run has begun its change, so it may have its new VM already. */
+  isUnfinished?: boolean;
   /** Its next VM is not on the host of its present one. */
   movesHost?: boolean;
 }
@@ -273,10 +275,11 @@ function blockerOfOthers({ node = '', ...found }: Diagnosed): Finding {
 }
 
 /** The run is the way out, so there is no advice. */
-function curedBy({ does }: GatedChange, found: Diagnosed): Finding | [] {
+function curedBy({ does, isUnfinished }: GatedChange, found: Diagnosed): Finding | [] {
   const { others, codes } = GATES[found.cause.kind];
   if (!others) return [];
-  const message = `${found.message} This run ${does === 'remove' ? 'removes the node from the cluster' : 'gives the node a new VM'}.`;
+  const renews = isUnfinished ? 'finishes the node and returns it to service' : 'gives the node a new VM';
+  const message = `${found.message} This run ${does === 'remove' ? 'removes the node from the cluster' : renews}.`;
   return { ...omit(found, ['next']), code: codes?.newVm ?? codes?.others ?? found.code, message };
 }
 

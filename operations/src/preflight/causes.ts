@@ -56,6 +56,7 @@ export function gatedChanges(
       // A node that is out of service must return, and its steps ask for the rest.
       needs: needsOf(change).filter((need) => !isOut || need === 'same node' || need === 'same address'),
       isOut: isOut || isVmGone,
+      isUnfinished: isOut && !isVmGone,
       movesHost: guest !== undefined && guest.host !== host,
     };
   });

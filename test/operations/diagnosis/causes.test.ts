@@ -3,6 +3,8 @@ import { parseEtcdStatus } from '../../../operations/src/clients/talosOutput';
 import { causesOf } from '../../../operations/src/diagnosis/causes';
 import type { DiagnosisFacts, NodeFacts } from '../../../operations/src/diagnosis/facts';
 import { causeFindings } from '../../../operations/src/diagnosis/gates';
+import { gatedChanges } from '../../../operations/src/preflight/causes';
+import type { PreflightRequest } from '../../../operations/src/preflight/request';
 import { manualChange } from '../../../driver/plan/drift/manualChange';
 
 const ETCD = { id: 'a1', leader: 'a1', raftIndex: 1, raftAppliedIndex: 1, learner: false, errors: '' };
@@ -67,6 +69,19 @@ describe('the causes of a cluster', () => {
       [advised(['disk']), advised(['memory'])],
       ['prox-ops roll --nodes w2', 'prox-ops roll --replace w2'],
     );
+  });
+});
+
+describe('a broken node that the run replaces', () => {
+  it('is promised a new VM only if no earlier run has begun its change', () => {
+    const causes = causesOf(factsOf({}, { w1: [] }));
+    const said = (unfinished: string[]) => {
+      const request = { changes: [{ name: 'w1', action: 'replace', ignoresStackFile: true }] } as PreflightRequest;
+      const changes = gatedChanges(request, { trouble: 'not asked' }, unfinished);
+      return causeFindings(causes, { command: 'roll', changes })[0]?.message ?? '';
+    };
+    assert.match(said([]), /This run gives the node a new VM\.$/);
+    assert.match(said(['w1']), /This run finishes the node and returns it to service\.$/);
   });
 });
 

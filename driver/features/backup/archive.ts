@@ -5,6 +5,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
 import { extract, type Extract, pack } from 'tar-stream';
 import { z } from 'zod';
+import { messageOf, orUndefined } from '@prox-ops/operations/runtime/errors';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { Deployment } from '../../engine/state/deployment';
 import { Blocked } from '../../run/exit';
@@ -119,6 +120,8 @@ export async function unpackArchive(packed: () => Bytes, where: string): Promise
     new Blocked(`${where} cannot be restored, because ${why}. Use another copy, or an older archive.`);
   const { entries, etcd } = await contentsOf(packed()).catch((error: unknown) => {
     if (error instanceof Blocked) throw error;
+    // With these words, zlib refuses what is not gzip at all.
+    if (messageOf(error) !== 'incorrect header check') throw refused('it is damaged or incomplete');
     throw new Blocked(
       `${where} is encrypted, but it is not a backup archive. ` +
         `If it is a copy of the Talos secrets: ${proxOps('secrets import FILE')}`,
@@ -144,7 +147,7 @@ export async function unpackArchive(packed: () => Bytes, where: string): Promise
       `${where} has the archive format ${format}, but this prox-ops reads only format ${ARCHIVE_FORMAT}. ` +
         'Update prox-ops first.',
     );
-  const escaping = entries.find(({ path }) => path.split('/').some((step) => step === '..' || step === ''));
+  const escaping = entries.find(({ path }) => !isSafeName(path));
   if (escaping) throw refused(`it has the unsafe path ${JSON.stringify(escaping.path)}`);
   if (!etcd) throw refused(`it lacks ${ETCD}`);
   return {
@@ -156,6 +159,11 @@ export async function unpackArchive(packed: () => Bytes, where: string): Promise
     ...(entries.some(({ path }) => path === FLUX) && { flux: part(FLUX).toString() }),
     files: entries.flatMap(projectFile),
   };
+}
+
+function isSafeName(path: string): boolean {
+  if (path.split('/').some((step) => step === '..' || step === '')) return false;
+  return !path.startsWith(OUTSIDE) || orUndefined(() => decodeURIComponent(path)) !== undefined;
 }
 
 function projectFile(entry: ProjectFile): ProjectFile[] {

@@ -4,7 +4,9 @@ import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
+import { gzipSync } from 'node:zlib';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
+import { pack } from 'tar-stream';
 import {
   type Archive,
   ARCHIVE_FORMAT,
@@ -146,6 +148,26 @@ describe('an archive', () => {
     await assert.rejects(open({ files: [{ ...SAMPLE.files[0], path: 'a/../../b' }] }), /has the unsafe path/);
     const text = () => Readable.from([Buffer.from('text')]);
     await assert.rejects(unpackArchive(text, 'x'), /prox-ops secrets import FILE/);
+  });
+
+  it('is called damaged if it was cut off before it was encrypted', async () => {
+    const cut = (await buffer(packArchive(SAMPLE))).subarray(0, -40);
+    await assert.rejects(
+      unpackArchive(() => Readable.from([cut]), 'x'),
+      /it is damaged or incomplete/,
+    );
+  });
+
+  it('is refused with a name that cannot be decoded', async () => {
+    const tar = pack();
+    tar.entry({ name: 'manifest.json' }, JSON.stringify({ format: ARCHIVE_FORMAT }));
+    tar.entry({ name: 'outside/%E0%A4%A' }, '');
+    tar.finalize();
+    const packed = gzipSync(await buffer(tar));
+    await assert.rejects(
+      unpackArchive(() => Readable.from([packed]), 'x'),
+      /has the unsafe path "outside/,
+    );
   });
 
   const named = (day: number, authority = '01234567') =>

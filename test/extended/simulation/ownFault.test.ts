@@ -95,6 +95,33 @@ describe('a node that alone stays unreachable on its new VM', () => {
   });
 });
 
+describe('a new VM that does not take its configuration', () => {
+  async function answering(code: string): Promise<Scenario> {
+    const site = await Scenario.start({ nodes: ['w1'] });
+    const { machines } = site.world;
+    const configure = machines.configure.bind(machines);
+    machines.configure = (vm, node) => {
+      if (vm.release.talos !== OLD) throw new Error(`rpc error: code = ${code} desc = refused`);
+      configure(vm, node);
+    };
+    return site;
+  }
+
+  it('is rolled back if Talos rejects that configuration', async () => {
+    const site = await answering('InvalidArgument');
+    await site.expect(3, site.roll());
+    assert.match(site.story, /InvalidArgument[^]*rolling back/);
+    assert.deepEqual([site.outcomeOf('w1'), site.world.machines.of('w1')?.release.talos], ['rolled back', OLD]);
+    site.assertHealthy();
+  });
+
+  it('is held if the request fails for another reason', async () => {
+    const site = await answering('Canceled');
+    await site.expect(4, site.roll());
+    assert.doesNotMatch(site.story, /rolling back/);
+  });
+});
+
 describe('a node that is down', () => {
   const engine = SimulatedStack.prototype;
   const real = Object.getOwnPropertyDescriptors(engine);

@@ -15,7 +15,7 @@ export interface ExitCodeFlag {
 
 /** @throws CommandError if the answer is not known. */
 export function exitCodeOfStatus(
-  { edits, manualChanges, unread, state, causes = [], held = [] }: StackStatus,
+  { edits, manualChanges, unread, state, causes, held }: StackStatus,
   situation: SituationFinding | undefined,
 ): ExitCode {
   if (

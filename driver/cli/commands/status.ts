@@ -13,7 +13,7 @@ import { ExitCode } from '../../run/exit';
 import type { Status } from '../../run/results';
 import type { ReadableStack } from '../../engine/state/directRead';
 import { readableStack } from '../../engine/project/project';
-import { stackStatus, type StackStatus } from '../../plan/stackStatus';
+import { isWithoutVm, stackStatus, type StackStatus } from '../../plan/stackStatus';
 import { pauseText, readPause } from '../../rollout/guards/pause';
 import { stackConfig } from '../../stack/stackFile';
 import { readSituation, type SituationFinding, situationText } from '../situation/read';
@@ -22,6 +22,7 @@ import { whyWaiting } from '../../features/automation/waiting';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
 import { editLines, rollLine, unreadText } from '../../plan/drift/differenceText';
+import { type Obstacles, obstaclesToEdits } from '../../plan/drift/obstacles';
 import { causeLines, warningLines } from '../../show/findings';
 import { leaseJson } from '../../show/json';
 import { StackView } from '../../engine/view';
@@ -42,8 +43,9 @@ export async function statusCommand(options: CommonOptions & ExitCodeFlag): Prom
   // Without windows, the advice to run `roll` says it all.
   const waiting = config?.rollout.windows.length ? await whyWaiting(project, config, status?.edits ?? []) : undefined;
   if (options.json === true) {
+    const { nodes } = status ?? planCluster(await stackConfig(stack, { runsSops: false }));
     const json = {
-      ...statusJson(status ?? (await withoutAnswer(stack))),
+      ...statusJson(nodes, status),
       backup,
       pause,
       situation: shown,
@@ -70,25 +72,12 @@ export async function readStackStatus(
   return { situation, status: situation && !situation.answers ? undefined : await stackStatus(view) };
 }
 
-/** The nodes of the stack file, for a cluster that cannot be asked. */
-async function withoutAnswer(stack: ReadableStack): Promise<StackStatus> {
-  const { nodes } = planCluster(await stackConfig(stack, { runsSops: false }));
-  return { nodes, state: { nodes: [] }, installed: {}, edits: [], manualChanges: [], unread: [] };
-}
-
-function statusJson({
-  nodes: planned,
-  state,
-  installed,
-  edits,
-  manualChanges,
-  unread,
-  linstorTrouble,
-  held = [],
-}: StackStatus): object {
+/** @param status undefined if the cluster cannot be asked. The nodes are then those of the stack file. */
+function statusJson(planned: NodePlan[], status: StackStatus | undefined): object {
+  const { state = { nodes: [] }, edits = [], manualChanges = [], unread = [], held = [], sides, facts } = status ?? {};
   const differences = publishedDifferences(edits, manualChanges);
   const nodes = planned.map((node) => {
-    const schematic = installed[node.name];
+    const schematic = sides?.get(node.name)?.live.image;
     const differs = differences.filter((one) => one.node === node.name).map(({ text }) => text);
     if (held.includes(node.name)) differs.push('held on a release that is older than the active one');
     return {
@@ -110,7 +99,7 @@ function statusJson({
     ),
     differences,
     unread,
-    linstorTrouble,
+    linstorTrouble: facts?.linstor && 'trouble' in facts.linstor ? facts.linstor.trouble : undefined,
   } satisfies Omit<Status, OfCommand>;
 }
 
@@ -120,17 +109,15 @@ function currentNode({ name }: NodePlan, state: ClusterState): ClusterState['nod
 
 /** @param waiting why the edits have not been applied. */
 export function statusText(status: StackStatus, situation: SituationFinding | undefined, waiting?: string): string {
-  const { nodes, state, edits, causes = [], withoutVm = [] } = status;
+  const { nodes, state, causes } = status;
   const rows = nodes.map((node) => {
     const current = currentNode(node, state);
     const { name, role, release } = node;
-    if (withoutVm.includes(name)) return [name, role, 'no VM', '', release.talos, ''];
+    if (isWithoutVm(status, node)) return [name, role, 'no VM', '', release.talos, ''];
     return [name, role, nodeText(current), current?.talos ?? '', release.talos, current?.kubelet ?? ''];
   });
   const table = textTable(['node', 'role', 'state', 'Talos', 'wanted', 'kubelet'], rows);
-  const isIdle = !situation && !state.lease?.holder && !causes.some(hidesNodes);
-  const { nodes: blocked = [], warnings = [] } = (isIdle ? status.obstacles : undefined) ?? {};
-  const next = isIdle && edits.length > 0 && !causes.some(stopsRollouts) ? [rollLine(edits, blocked)] : [];
+  const { isIdle, blocked, warnings, next } = rollAdvice(status, situation);
   const unnamed = status.manualChanges.filter(
     (one) => !one.cause && !causes.some((cause) => haveSameDifference(cause, one)),
   );
@@ -141,13 +128,31 @@ export function statusText(status: StackStatus, situation: SituationFinding | un
     ...causeLines(causes),
     ...staleLines(status, situation),
     ...(waiting === undefined ? [] : [waiting]),
-    ...(isIdle ? warningLines(status.failedReleases ?? []) : []),
+    ...(isIdle ? warningLines(status.failedReleases) : []),
     ...(blocked.length > 0
       ? [...warningLines([...unnamed, ...warnings]), ...next]
       : [...next, ...warningLines(unnamed)]),
     ...kept,
     rollout,
   ].join('\n');
+}
+
+interface RollAdvice extends Pick<Obstacles, 'warnings'> {
+  /** No run has a node out of service, and all nodes can be compared. */
+  isIdle: boolean;
+  /** The edited nodes that have an obstacle. The advice refers to the findings about them. */
+  blocked: string[];
+  /** The line that advises `roll`. Empty if nothing waits, or if `roll` would be refused. */
+  next: string[];
+}
+
+/** Whether `roll` is the next step, for each command that shows the edits. */
+export function rollAdvice(status: StackStatus, situation: SituationFinding | undefined): RollAdvice {
+  const { state, edits, causes } = status;
+  const isIdle = !situation && !state.lease?.holder && !causes.some(hidesNodes);
+  const { nodes: blocked = [], warnings = [] } = isIdle ? obstaclesToEdits(status) : {};
+  const next = isIdle && edits.length > 0 && !causes.some(stopsRollouts) ? [rollLine(edits, blocked)] : [];
+  return { isIdle, blocked, warnings, next };
 }
 
 /** With this cause, not all nodes can be compared with the stack file. */
@@ -157,7 +162,7 @@ function hidesNodes({ cause: { kind, isDown } }: Diagnosed): boolean {
 
 /** The edits that wait for a rollout, or that nothing differs. */
 function staleLines(status: StackStatus, situation: SituationFinding | undefined): string[] {
-  const { manualChanges, unread, state, causes = [], held = [] } = status;
+  const { manualChanges, unread, state, causes, held } = status;
   const unknown = unread.length > 0 ? [whyUnread(status)] : [];
   const edits = editLines(status.edits).map((line) => `  ${line}`);
   if (edits.length > 0) return [...unknown, 'These nodes differ from the stack file:', ...edits];
@@ -167,7 +172,7 @@ function staleLines(status: StackStatus, situation: SituationFinding | undefined
     : ['All nodes are up to date.'];
 }
 
-function whyUnread({ unread, proxmoxTrouble, causes = [] }: StackStatus): string {
+function whyUnread({ unread, proxmoxTrouble, causes }: StackStatus): string {
   const isExplained = (name: string): boolean =>
     causes.some(
       ({ cause: { node, layer } }) => node === name || layer === 'proxmox' || (node === undefined && layer === 'talos'),

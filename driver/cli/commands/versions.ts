@@ -1,5 +1,6 @@
 import { nodeState } from '@prox-ops/operations/node/status';
 import { installedExtensions } from '@prox-ops/operations/preflight/rules/versions/installed';
+import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import semver from 'semver';
 import { variantExtensions } from '../../../config/nodes/variants';
 import { planCluster } from '../../../config/plan';
@@ -8,7 +9,7 @@ import { drawbacksIn } from '../../../config/machines/drawbacks';
 import { planChanges } from '../../../config/planner/planner';
 import type { NextStep } from '../../../config/releases/upgradePath';
 import type { StackConfig } from '../../../config/schema';
-import { editLines, rollLine } from '../../plan/drift/differenceText';
+import { editLines } from '../../plan/drift/differenceText';
 import { isOfVersion, type StackStatus, stackStatus } from '../../plan/stackStatus';
 import { factoryList } from '../../plan/rules/unknownReleases';
 import { warningLines } from '../../show/findings';
@@ -21,6 +22,8 @@ import { openStack } from '../../engine/project/project';
 import { readStackFile } from '../../stack/stackFile';
 import { compareVersions, labelOf, type InstalledVersions, type VersionRow, type Versions } from '../../stack/versions';
 import { projectFrom, type CommonOptions } from './options';
+import { rollAdvice } from './status';
+import { readSituation, type SituationFinding } from '../situation/read';
 import { textTable } from '../../show/table';
 import { StackView } from '../../engine/view';
 
@@ -32,16 +35,17 @@ export async function versionsCommand(
   const project = projectFrom(options);
   const config = await readStackFile(project.stackFile);
   const view = options.offline === true ? undefined : new StackView(await openStack(project));
-  const [installed, status, releases = []] = await Promise.all([
+  const [installed, status, situation, releases = []] = await Promise.all([
     view && installedVersions(view),
     view && stackStatus(view),
+    view && readSituation(view, false),
     view && factoryList(config.talos.imageFactory, 'versions'),
   ]);
   const compared = compareVersions(pins, config, planCluster(config).nodes, installed, hasOwnPins(project.directory));
   const differences = [...compared.differences, ...heldLines(heldNodes(config))];
   const versions = { ...compared, differences, rows: compared.rows.map((row) => forCluster(row, config, releases)) };
   const used = Object.values(config.nodes).flatMap(({ variant }) => variantExtensions(config, variant));
-  sayResult(options, versions, versionsText(versions, used, status));
+  sayResult(options, versions, versionsText(versions, used, status ? nodeLines(status, situation) : []));
   return options.check === true && versions.differences.length > 0 ? ExitCode.blocked : ExitCode.ok;
 }
 
@@ -85,19 +89,13 @@ function forCluster(row: VersionRow, config: StackConfig, releases: string[]): V
 }
 
 /** Only what the cluster uses. @param extensions of its nodes. */
-function versionsText(
-  { rows: all, tools, differences }: Versions,
-  extensions: string[],
-  status: StackStatus | undefined,
-): string {
+function versionsText({ rows: all, tools, differences }: Versions, extensions: string[], ofNodes: string[]): string {
   const asked = all.some(({ installed }) => installed !== undefined);
   const rows = all.filter(({ group, name, installed = {} }) =>
     group === 'extension'
       ? extensions.includes(name)
       : group === 'release' || !asked || Object.keys(installed).length > 0,
   );
-  const edits = status?.edits.filter(isOfVersion) ?? [];
-  const manualChanges = status?.manualChanges.filter(({ difference }) => isOfVersion(difference)) ?? [];
   const cells = rows.map((row) => {
     return [labelOf(row), row.pinned, row.stack ?? '', ...(asked ? [installedText(row.installed ?? {})] : [])];
   });
@@ -107,11 +105,18 @@ function versionsText(
     `Programs: ${programs.join(', ')}.`,
     ...rows.flatMap(nextText),
     ...(differences.length === 0 ? ['All versions match versions.yaml.'] : differences),
-    ...(edits.length > 0
-      ? ['These nodes differ from the stack file:', ...editLines(edits).map((line) => `  ${line}`), rollLine(edits)]
-      : []),
-    ...warningLines(manualChanges),
+    ...ofNodes,
   ].join('\n');
+}
+
+/** The nodes that run other versions than the stack file has, and what to do. Only `status` shows what blocks `roll`. */
+export function nodeLines(status: StackStatus, situation: SituationFinding | undefined): string[] {
+  const edits = editLines(status.edits.filter(isOfVersion)).map((line) => `  ${line}`);
+  const warnings = warningLines(status.manualChanges.filter(({ difference }) => isOfVersion(difference)));
+  if (edits.length === 0) return warnings;
+  const { blocked, next } = rollAdvice(status, situation);
+  const advice = (blocked.length === 0 && next[0]) || `To see what comes before their update: ${proxOps('status')}`;
+  return ['These nodes differ from the stack file:', ...edits, advice, ...warnings];
 }
 
 /** v1.11.3 on 14 nodes, v1.12.4 on k8s-work-1 */

@@ -8,6 +8,7 @@ import type { StackStatus } from '../../../driver/plan/stackStatus';
 import { unanswered } from '../../../driver/plan/unanswered';
 import { planText } from '../../../driver/show/planView';
 import { StackFile } from '../../simulation/stackFile';
+import { statusWith } from './sampleStatus';
 
 const EDIT = { node: 'w1', of: 'release', setting: 'talos', found: 'v1.12.4', wanted: 'v1.13.0' } as const;
 const BY_HAND = manualChange(EDIT, { undo: { text: 'To undo it: this' } });
@@ -16,10 +17,7 @@ const NOT_KNOWN = { exitCode: 1, message: /^It is not known whether something is
 
 describe('status --exit-code', () => {
   const codeOf = (status: Partial<StackStatus>, found?: SituationFinding): number =>
-    exitCodeOfStatus(
-      { nodes: [], state: { nodes: [] }, installed: {}, edits: [], manualChanges: [], unread: [], ...status },
-      found,
-    );
+    exitCodeOfStatus(statusWith(status), found);
 
   it('is 0 if all nodes were read and none differs', () => assert.equal(codeOf({}), 0));
 

@@ -2,9 +2,11 @@ import assert from 'node:assert/strict';
 import { commandAfter } from '@prox-ops/operations/runtime/findings/ways';
 import { causesOf } from '@prox-ops/operations/diagnosis/causes';
 import { statusText } from '../../../driver/cli/commands/status';
+import { nodeLines } from '../../../driver/cli/commands/versions';
 import { situation, type SituationFinding } from '../../../driver/cli/situation/read';
 import { manualChange } from '../../../driver/plan/drift/manualChange';
 import type { StackStatus } from '../../../driver/plan/stackStatus';
+import { statusWith } from './sampleStatus';
 
 describe('what status says below its table', () => {
   const OUTDATED = {
@@ -14,8 +16,7 @@ describe('what status says below its table', () => {
   const DRAINED = situation('host drained', 'pve2 is drained', commandAfter('Then', 'host', 'resume', 'pve2'));
 
   function lines(status: Partial<StackStatus>, found?: SituationFinding): string[] {
-    const all = { nodes: [], state: { nodes: [] }, installed: {}, edits: [], manualChanges: [], unread: [], ...status };
-    return statusText(all, found)
+    return statusText(statusWith(status), found)
       .split('\n')
       .filter((line) => !/^[┌│├└]/.test(line));
   }
@@ -71,6 +72,14 @@ describe('what status says below its table', () => {
         .match(/npx .*/g),
       ['npx prox-ops host resume pve2'],
     );
+  });
+
+  it('agrees with versions on whether roll is the next step', () => {
+    const advice = (status: Partial<StackStatus>, found?: SituationFinding) =>
+      nodeLines(statusWith({ ...OUTDATED, ...status }), found).at(-1) ?? '';
+    const causes = causesOf({ kubernetes: { value: [] }, nodes: [], linstor: { trouble: 'no pod is ready' } });
+    assert.equal(advice({}), 'To update them: npx prox-ops roll');
+    for (const refused of [advice({ causes }), advice({}, DRAINED)]) assert.match(refused, /: npx prox-ops status$/);
   });
 
   it('names the cure of a cause that stops every rollout, instead of roll', () => {

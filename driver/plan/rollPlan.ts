@@ -4,7 +4,7 @@ import { mergedContext, type NodeInRun, type RunContext } from '@prox-ops/operat
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findings/finding';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { counted, named } from '@prox-ops/operations/runtime/words';
+import { counted } from '@prox-ops/operations/runtime/words';
 import { describeMachine, replacementOrder } from '../../config/plan';
 import type { PlannerChange } from '../../config/planner/change';
 import {
@@ -28,7 +28,7 @@ import { FindingCollector, type PolicyMessage } from '../engine/policyPacks/poli
 import { preview } from '../engine/pulumi/engine';
 import { withoutPromisedVolumes } from '../engine/repairs/ownedDisks';
 import { Blocked, type CommandError } from '../run/exit';
-import { groupedBy } from '../run/format';
+import { byCause } from '../run/findingGroups';
 import { isVmFullyKnown } from './planDigest';
 import { refuseRenamedNodes } from './renamedNodes';
 import { propertyDifferences, systemDiskGrowth } from './vmChange';
@@ -197,19 +197,14 @@ export async function planRoll(
 
 export function policyRefusal(stack: string, findings: PolicyMessage[]): CommandError {
   const violations = findings.filter(({ level }) => level === 'mandatory');
-  // One setting can violate a policy on every node.
-  const causeOf = ({ node, message }: PolicyMessage): string => message.replace(`${node}: `, '');
-  const lines = [...groupedBy(violations, (one) => `${one.policy} ${causeOf(one)}`).values()].flatMap((same) => {
-    const nodes = named([...new Set(same.flatMap(({ node }) => node ?? []))]);
-    return same.slice(0, 1).map((one) => `  ${one.policy}: ${one.message.replace(`${one.node}: `, `${nodes}: `)}`);
-  });
-  const text = `The command is blocked by ${counted(lines.length, 'policy violation')}:\n${lines.join('\n')}`;
   const next = person(`To see all results of the policies: npx prox-ops check --stack ${stack}`);
   const { blocker } = findingsAbout('policy');
   const blockers = violations.map(({ policy, node, message }) =>
     blocker('policy-violation', { ...(node !== undefined && { node }), object: policy, message, next }),
   );
-  return new Blocked(`${text}\n${next.text}`, blockers);
+  const lines = byCause(blockers.map((one) => ({ ...one, message: `${one.object}: ${one.message}` })));
+  const heading = `The command is blocked by ${counted(lines.length, 'policy violation')}:`;
+  return new Blocked([heading, ...lines.map(({ message }) => `  ${message}`), next.text].join('\n'), blockers);
 }
 
 export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {

@@ -10,7 +10,7 @@ import { markdownTable, markdownText, shortened } from './markdown';
 import { reasonsText } from './reasons';
 import { usersLosses } from '../engine/state/usersResources';
 import { usersLossLines } from './usersResources';
-import { byCause } from './findings';
+import { byCause } from '../run/findingGroups';
 import {
   effectLines,
   namesByVerb,

@@ -1,7 +1,8 @@
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import type { LoggedEvent, RunNode } from '../run/events';
 import { type NodeVersions, shownOutcome } from './direction';
-import { byCause, findingLines, loggedWarnings, preflightLine, type ShownFinding } from './findings';
+import { byCause, type ShownFinding } from '../run/findingGroups';
+import { findingLines, loggedWarnings, preflightLine } from './findings';
 import { fluxLine } from './flux';
 import { duration, fromTo } from '../run/format';
 import { ExitCode } from '../run/exit';

@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict';
+import type { Session } from '@prox-ops/operations/clients/session';
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
+import { ClusterView } from '@prox-ops/operations/cluster/view';
+import { readStorage } from '@prox-ops/operations/storage/guard';
+import { readControllers } from '@prox-ops/operations/workloads/controllers';
 import { SimulatedStack } from './engine/stack';
 import { Process } from './process';
 import { product, viewOf } from './product';
@@ -29,6 +33,22 @@ describe('the reading of a plan', () => {
     assert.deepEqual(times(), [1, 1]);
     await read();
     assert.deepEqual(times(), [2, 2]);
+  });
+});
+
+describe('the lists of a view', () => {
+  it('are sent once, for the controllers and for each reader of the storage', async () => {
+    const asked: string[] = [];
+    const list = async (path: string) => (asked.push(path), []);
+    const view = new ClusterView({ kubernetes: { list } } as unknown as Session, []);
+    const source = { view, linstor: async () => 'ignored' as const };
+    await Promise.all([readStorage(source), readStorage(source), readControllers(view, [])]);
+    for (const kind of ['replicas', 'cephclusters', 'poddisruptionbudgets', 'deployments'])
+      assert.ok(
+        asked.some((path) => path.endsWith(kind)),
+        kind,
+      );
+    assert.deepEqual(asked, [...new Set(asked)]);
   });
 });
 

@@ -44,7 +44,8 @@ export async function inspectCommand(options: InspectOptions): Promise<ExitCode>
 }
 
 function outlookJson(outlook: Outlook): object {
-  return { ...outlook, ...publishedFindings([...outlook.blockers, ...outlook.warnings]) };
+  const lost = outlook.lost.map(({ next, ...copy }) => ({ ...copy, remedy: next.text }));
+  return { ...outlook, lost, ...publishedFindings([...outlook.blockers, ...outlook.warnings]) };
 }
 
 function targetOf(options: TargetReleases): TargetReleases {

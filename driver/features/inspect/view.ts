@@ -2,11 +2,13 @@ import { partition } from 'es-toolkit/array/partition';
 import type { PredictedOutage } from '@prox-ops/operations/preflight/costs';
 import type { NodeStorage } from '@prox-ops/operations/preflight/rules/storage/nodeStorage';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
+import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { groupedBy, printable } from '../../run/format';
 import { wrapped } from '../../../tools/print';
 import type { Inspection, Outlook } from './inspect';
-import { byCause, findingLines, type ShownFinding } from '../../show/findings';
+import { byCause, grouped, sharedWayLines, type ShownFinding } from '../../run/findingGroups';
+import { findingLines } from '../../show/findings';
 
 /** Longer lines are hard to read, also in a wide terminal. */
 const WIDEST = 110;
@@ -133,10 +135,15 @@ function explained(items: string[], ...explanation: string[]): string[] {
   return items.length > 0 ? [...items, ...indented(explanation)] : [];
 }
 
-/** Each volume once. A reason and a remedy follow all volumes that they are for. */
+/** Each volume once. A reason and a way out follow all volumes that they are for. */
 function lossLines({ lost }: Outlook): string[] {
   const sorted = lost.toSorted((a, b) => Number(a.dispensable !== undefined) - Number(b.dispensable !== undefined));
-  return [...groupedBy(sorted, ({ dispensable, remedy }) => dispensable ?? remedy)].flatMap(([remedy, copies]) => {
+  const findings = sorted.map((copy): typeof copy & ShownFinding =>
+    copy.dispensable === undefined
+      ? { ...copy, severity: 'blocker' }
+      : { ...copy, severity: 'warning', next: person(sentence(copy.dispensable)) },
+  );
+  return grouped(findings).flatMap((copies) => {
     const volumes = [...groupedBy(copies, ({ name }) => name)].map(([name, same]) => {
       const { usedBy, why, dispensable } = same[0]!;
       const users = usedBy.length > 0 ? `used by ${usedBy.join(', ')}` : 'which no pod uses now';
@@ -150,7 +157,7 @@ function lossLines({ lost }: Outlook): string[] {
       ...same.map(({ title }) => title),
       ...indented([reason]),
     ]);
-    return [...lines, sentence(remedy)];
+    return [...lines, ...sharedWayLines(copies)];
   });
 }
 

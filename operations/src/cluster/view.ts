@@ -32,8 +32,13 @@ export class ClusterView {
     return new ClusterView(session, inputs.access.controlPlanes);
   }
 
+  /** All objects of a kind. Empty if the cluster does not have that kind. */
+  list<T extends KubeObject>(path: ApiPath<'list'>): Promise<T[]> {
+    return this.once(listAll<T>, this.session.kubernetes, path);
+  }
+
   nodes(): Promise<Node[]> {
-    return this.once(listAll<Node>, this.session.kubernetes, '/api/v1/nodes');
+    return this.list('/api/v1/nodes');
   }
 
   /** Undefined if Kubernetes does not list it. */
@@ -42,15 +47,15 @@ export class ClusterView {
   }
 
   pods(): Promise<Pod[]> {
-    return this.once(listAll<Pod>, this.session.kubernetes, '/api/v1/pods');
+    return this.list('/api/v1/pods');
   }
 
   claims(): Promise<VolumeClaim[]> {
-    return this.once(listAll<VolumeClaim>, this.session.kubernetes, '/api/v1/persistentvolumeclaims');
+    return this.list('/api/v1/persistentvolumeclaims');
   }
 
   volumes(): Promise<Volume[]> {
-    return this.once(listAll<Volume>, this.session.kubernetes, '/api/v1/persistentvolumes');
+    return this.list('/api/v1/persistentvolumes');
   }
 
   /** Those four together. */

@@ -24,7 +24,7 @@ export async function readBrokenCopies(
   broken: NodeFacts[],
   settings: LossSettings = {},
 ): Promise<void> {
-  const { kubernetes, talos, linstor } = view.session;
+  const { talos, linstor } = view.session;
   const isOffline = ({ member }: NodeFacts): boolean => {
     const node = kubernetesNodeOf(facts, member);
     return node !== undefined && isUnreachable(node);
@@ -32,10 +32,10 @@ export async function readBrokenCopies(
   // `rollout.acceptMissing` excuses another broken node, but not its replicas.
   const offline = broken.length > 1 ? broken.filter(isOffline) : [];
   const source: StorageSource = {
-    kubernetes,
+    view,
     linstor: async () => (linstor && offline.length > 0 ? view.once(readView, linstor) : 'ignored'),
   };
-  const storage = valueOf(await tryRead(async () => readStorage(source, await view.objects())));
+  const storage = valueOf(await tryRead(() => readStorage(source)));
   const replicated = storage?.systems.filter((system) => 'obstacles' in system);
   for (const node of offline)
     node.hasOfflineReplicas = replicated?.some((system) => system.copies(node.member.name).length > 0) ?? true;

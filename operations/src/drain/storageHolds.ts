@@ -82,12 +82,9 @@ export class StorageHolds {
   }
 
   private async ask(pods: Pod[]): Promise<Map<string, DrainHold>> {
-    const { kubernetes } = this.step.session;
+    const view = ClusterView.of(this.step);
     // LINSTOR has no budget, and its controller may be among the evicted pods.
-    const { systems } = await readStorage(
-      { kubernetes, linstor: () => Promise.resolve('ignored') },
-      await ClusterView.of(this.step).objects(),
-    );
+    const { systems } = await readStorage({ view, linstor: () => Promise.resolve('ignored') });
     return new Map(
       pods.flatMap((pod) =>
         systems.flatMap((system) => system.drainHold?.(pod) ?? []).map((hold) => [podId(pod), hold] as const),

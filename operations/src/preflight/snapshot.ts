@@ -182,21 +182,21 @@ export async function readKubernetesState(view: ClusterView, settings: SnapshotS
     const found = await guardedLinstor(view, settings);
     return !found && settings.linstorGuardEnabled ? 'unconfigured' : (valueOf(found) ?? 'ignored');
   };
-  const [cluster, namespaces = [], classes = [], csiNodes = [], budgets = [], removedKinds, lease] = await Promise.all([
+  const [cluster, namespaces, classes, csiNodes, budgets, removedKinds, lease] = await Promise.all([
     view.objects(),
-    kubernetes.list<KubeObject>('/api/v1/namespaces'),
-    kubernetes.list<StorageClass>('/apis/storage.k8s.io/v1/storageclasses'),
-    kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
-    kubernetes.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),
+    view.list<KubeObject>('/api/v1/namespaces'),
+    view.list<StorageClass>('/apis/storage.k8s.io/v1/storageclasses'),
+    view.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
+    view.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),
     countRemovedKinds(kubernetes),
     view.once(readLeaseRecord, kubernetes, settings.leaseNamespace),
   ]);
-  const [controllers, attachments = [], exposed, upgraders, [cilium]] = await Promise.all([
-    readControllers(kubernetes, [
+  const [controllers, attachments, exposed, upgraders, [cilium]] = await Promise.all([
+    readControllers(view, [
       ...cluster.pods.map(workloadOf),
       ...(lease?.earlier ?? []).flatMap(({ workloads }) => Object.keys(workloads)),
     ]),
-    kubernetes.list<VolumeAttachment>('/apis/storage.k8s.io/v1/volumeattachments'),
+    view.list<VolumeAttachment>('/apis/storage.k8s.io/v1/volumeattachments'),
     view.once(readExposed, kubernetes),
     readOtherUpgraders(kubernetes),
     listIfAllowed<KubeObject & { data?: Record<string, string> }>(
@@ -213,7 +213,7 @@ export async function readKubernetesState(view: ClusterView, settings: SnapshotS
     upgraders,
     cilium: cilium?.data,
     slices: await slicesFor(kubernetes, lease?.earlier ?? []),
-    storage: await readStorage({ kubernetes, linstor }, cluster),
+    storage: await readStorage({ view, linstor }),
     namespaces,
     classes,
     csiNodes,

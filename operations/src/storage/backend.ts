@@ -1,9 +1,11 @@
 import type { Pod } from '../clients/kubernetesObjects.js';
-import type { Kubernetes } from '../clients/kubernetes.js';
 import type { Session } from '../clients/session.js';
+import type { ClusterView } from '../cluster/view.js';
 import type { NodeTarget, Settings } from '../runtime/contract/contract.js';
-import type { FindingDetails, WithWayOut, Finding } from '../runtime/findings/finding.js';
+import type { FindingDetails, WithWayOut, Finding, WayOut } from '../runtime/findings/finding.js';
 import type { BlockerCode } from '../runtime/findings/findingCodes.js';
+import { person } from '../runtime/findings/ways.js';
+import { sentence } from '../runtime/words.js';
 import type { RemainingWork } from '../runtime/time/waiting.js';
 import type { LinstorView } from './linstor/placement.js';
 import type { ClusterObjects, Identity } from '../workloads/objects.js';
@@ -26,7 +28,7 @@ export interface LastCopy extends Identity {
   /** Why deleting the VM with its disks would destroy it. */
   why: string;
   /** How to save the data. */
-  remedy: string;
+  next: WayOut;
   place: DataLocation;
   /** Pods on other nodes can use it over the network. The node cannot be drained while they do. */
   remote?: true;
@@ -239,7 +241,7 @@ type StorageSession = Pick<Session, 'kubernetes' | 'linstor'>;
 
 /** Where backends read from. */
 export interface StorageSource {
-  kubernetes: Kubernetes;
+  view: ClusterView;
   /**
    * Asks LINSTOR's controller: a step waits for its answer, and a plan reports that there is none. `ignored`: so it is
    * reported, or the guard is off. `unconfigured`: the stack file has no such section.
@@ -260,3 +262,8 @@ export type StorageBackend = (
 ) => StorageSystem | Promise<StorageSystem | undefined>;
 
 export const BACK_UP = 'back it up, or move it to storage that other nodes have a copy of';
+
+/** The way out of a last copy. @param clauses in the imperative. */
+export function toSave(...clauses: string[]): WayOut {
+  return person(sentence(clauses.join('; ')));
+}

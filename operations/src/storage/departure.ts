@@ -10,7 +10,6 @@ import type {
 import { isOnDataDisk, mayBeOnDataDisk, type KeptPlaces } from './dataDisk.js';
 import { type AcceptanceSettings, isLossAccepted, missingConsent } from './acceptance.js';
 import { person, withText } from '../runtime/findings/ways.js';
-import { sentence } from '../runtime/words.js';
 
 export function departureOf(way: Omit<Departure, 'deletes'>, kept: KeptPlaces): Departure {
   return { ...way, deletes: (place) => !way.keepsVm && !(way.isDiskKept && isOnDataDisk(place, kept)) };
@@ -62,10 +61,10 @@ function undeleted(
   const isLost = (copy: LastCopy): boolean => deletes(copy.place) && !(isDiskKept && mayBeOnDataDisk(copy));
   return copies
     .filter((copy) => copy.mustBeDeleted && returns && isLost(copy) && isLossAccepted(copy, settings))
-    .map(({ name, object, remedy }) => ({
+    .map(({ name, object, next }) => ({
       code: 'lost-volume-in-the-way',
       object: `${name} (${object})`,
       message: `The new disk of ${node} could not be used while the lost volume ${name} (${object}) exists, although its loss is accepted.`,
-      next: person(sentence(remedy)),
+      next,
     }));
 }

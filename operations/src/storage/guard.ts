@@ -29,8 +29,9 @@ export interface StorageSnapshot {
 }
 
 /** Sends only reads. @throws when the API does not answer. */
-export async function readStorage(source: StorageSource, cluster: ClusterObjects): Promise<StorageSnapshot> {
-  const idle = await readIdlePods(source.kubernetes, cluster);
+export async function readStorage(source: StorageSource): Promise<StorageSnapshot> {
+  const cluster = await source.view.objects();
+  const idle = await readIdlePods(source.view, cluster);
   const read = await Promise.all(BACKENDS.map((backend) => Promise.resolve(backend(source, cluster, idle))));
   const systems = read.filter((system) => system !== undefined);
   return {

@@ -1,4 +1,4 @@
-import type { StorageBackend } from './backend.js';
+import { toSave, type StorageBackend } from './backend.js';
 import { volumeHasData, identityOf, podsOfNode } from '../workloads/objects.js';
 
 const DRIVER = 'io.openebs.csi-mayastor';
@@ -15,7 +15,9 @@ export const mayastor: StorageBackend = (_, cluster) => ({
         ...identityOf(volume, cluster),
         object: `PersistentVolume ${volume.metadata.name}`,
         why: `Kubernetes does not show where Mayastor keeps its replicas: the last one may be on ${node}`,
-        remedy: 'check that it has an online replica on another node (kubectl mayastor get volume-replica-topologies)',
+        next: toSave(
+          'check that it has an online replica on another node (kubectl mayastor get volume-replica-topologies)',
+        ),
         place: 'unknown' as const,
       }));
   },

@@ -1,5 +1,5 @@
 import type { Volume } from '../clients/kubernetesObjects.js';
-import { BACK_UP, type StorageBackend } from './backend.js';
+import { BACK_UP, toSave, type StorageBackend } from './backend.js';
 import { admittedNodes, volumeHasData, identityOf } from '../workloads/objects.js';
 import { isKnownDriver } from './parts.js';
 
@@ -26,7 +26,9 @@ export const unknownDrivers: StorageBackend = (_, cluster) => {
         .map(({ volume }) => ({
           ...volume,
           why: `prox-ops does not know the CSI driver ${volume.driver}: its last copy may be on ${node}`,
-          remedy: `if the driver keeps no data on nodes, add to prox-ops:rollout: safeDrivers: ['${volume.driver}']. Otherwise ${BACK_UP}`,
+          next: toSave(
+            `if the driver keeps no data on nodes, add to prox-ops:rollout: safeDrivers: ['${volume.driver}']. Otherwise ${BACK_UP}`,
+          ),
           place: 'unknown' as const,
         })),
   };

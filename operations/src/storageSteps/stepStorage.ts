@@ -5,11 +5,8 @@ import { viewFor } from './linstor/guard.js';
 import { ClusterView } from '../cluster/view.js';
 
 /** All storage, for a step. @param patience seconds for a system's own API to answer; by default, its setting. */
-export async function storageIn(step: Step, view: ClusterView, patience?: number): Promise<StorageSnapshot> {
-  return readStorage(
-    { kubernetes: step.session.kubernetes, linstor: () => viewFor(step, patience) },
-    await view.objects(),
-  );
+export function storageIn(step: Step, view: ClusterView, patience?: number): Promise<StorageSnapshot> {
+  return readStorage({ view, linstor: () => viewFor(step, patience) });
 }
 
 /** The same, read afresh. */

@@ -1,6 +1,6 @@
 import type { V1PodTemplateSpec } from '@kubernetes/client-node';
-import type { Kubernetes } from '../clients/kubernetes.js';
 import { namespacedName, type KubeObject } from '../clients/kubernetesObjects.js';
+import type { ApiPath } from '../clients/permissions.js';
 import { type Database, DATABASES } from './cloudNativePg.js';
 
 export type Controller = KubeObject<
@@ -14,14 +14,19 @@ export interface Controllers {
   databases: Map<string, Database>;
 }
 
+/** A view, or the client itself. */
+interface Lister {
+  list: <T extends KubeObject>(path: ApiPath<'list'>) => Promise<T[] | undefined>;
+}
+
 /** @param workloads those whose number of pods matters: custom kinds are read only if one is among them. */
-export async function readControllers(kubernetes: Kubernetes, workloads: readonly string[]): Promise<Controllers> {
+export async function readControllers(cluster: Lister, workloads: readonly string[]): Promise<Controllers> {
   const has = (kind: string): boolean => workloads.some((name) => name.startsWith(`${kind} `));
   const [deployments = [], statefulSets = [], rollouts = [], databases = []] = await Promise.all([
-    kubernetes.list<Controller>('/apis/apps/v1/deployments'),
-    kubernetes.list<Controller>('/apis/apps/v1/statefulsets'),
-    has('Rollout') ? kubernetes.list<Controller>('/apis/argoproj.io/v1alpha1/rollouts') : [],
-    has('Cluster') ? kubernetes.list<Database>(DATABASES) : [],
+    cluster.list<Controller>('/apis/apps/v1/deployments'),
+    cluster.list<Controller>('/apis/apps/v1/statefulsets'),
+    has('Rollout') ? cluster.list<Controller>('/apis/argoproj.io/v1alpha1/rollouts') : [],
+    has('Cluster') ? cluster.list<Database>(DATABASES) : [],
   ]);
   return {
     sets: new Map([

@@ -31,12 +31,12 @@ export interface ServingObjects {
 export async function readServing(view: ClusterView, records: readonly ServedByNode[]): Promise<ServingObjects> {
   const { kubernetes } = view.session;
   const workloads = records.flatMap((served) => Object.keys(served.workloads));
-  const [nodes, pods, csiNodes = [], volumes, controllers] = await Promise.all([
+  const [nodes, pods, csiNodes, volumes, controllers] = await Promise.all([
     view.nodes(),
     view.pods(),
-    kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
+    view.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
     view.volumes(),
-    readControllers(kubernetes, workloads),
+    readControllers(view, workloads),
   ]);
   const owners = Object.fromEntries(records.flatMap((served) => Object.entries(served.owners ?? {})));
   const [wantedByOperators, slices] = await Promise.all([

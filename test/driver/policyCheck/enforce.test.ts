@@ -76,6 +76,6 @@ describe('the refusal by policies', () => {
     const violation = (node: string, cause: string) => ({ ...about, message: `${node}: ${cause}`, node });
     const violations = [violation('w1', 'Off.'), violation('w2', 'Off.'), violation('w2', 'Big.')];
     const { message } = policyRefusal('home', violations);
-    assert.match(message, /2 policy violations:\n {2}p: w1 and w2: Off\.\n {2}p: w2: Big\.\n/);
+    assert.match(message, /2 policy violations:\n {2}p: w1: Off\. The same applies to w2\.\n {2}p: w2: Big\.\n/);
   });
 });

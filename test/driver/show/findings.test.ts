@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { commandAfter } from '@prox-ops/operations/runtime/findings/ways';
-import { blockerLines, byCause, findingLines, preflightLine } from '../../../driver/show/findings';
+import { byCause } from '../../../driver/run/findingGroups';
+import { blockerLines, findingLines, preflightLine } from '../../../driver/show/findings';
 import type { NodeChange } from '../../../operations/src/preflight/request';
 import { admitting, claiming, HOST, LivedIn } from '../../operations/storage/livedIn';
 import { deploy } from '../../operations/support/controllers';

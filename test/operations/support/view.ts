@@ -8,6 +8,9 @@ export function viewWith(clients: Partial<Session>): ClusterView {
   return new ClusterView(clients as Session, []);
 }
 
-export async function storageOf(source: StorageSource): Promise<StorageSnapshot> {
-  return readStorage(source, await viewWith({ kubernetes: source.kubernetes }).objects());
+export function storageOf({
+  kubernetes,
+  linstor,
+}: Pick<Session, 'kubernetes'> & Pick<StorageSource, 'linstor'>): Promise<StorageSnapshot> {
+  return readStorage({ view: viewWith({ kubernetes }), linstor });
 }

@@ -73,7 +73,8 @@ const IN_FILES = /^FILE/;
 export const linstor: StorageBackend = async (source, cluster) => {
   const view = await source.linstor();
   if (view === 'ignored') return undefined;
-  const evidence = await readEvidence(source.kubernetes, cluster.volumes);
+  const { kubernetes } = source.view.session;
+  const evidence = await source.view.once(readEvidence, kubernetes, cluster.volumes);
   if (view === 'unconfigured') {
     const found = missingSection(evidence);
     if (found === undefined) return undefined;
@@ -82,7 +83,7 @@ export const linstor: StorageBackend = async (source, cluster) => {
   // The drain of a dead node taints it.
   const removals = new Map<string, StorageObstacle | undefined>();
   for (const { metadata } of cluster.nodes.filter(isUnreachable))
-    removals.set(metadata.name, await removalBy(source.kubernetes, metadata.name, OUT_OF_SERVICE));
+    removals.set(metadata.name, await removalBy(kubernetes, metadata.name, OUT_OF_SERVICE));
   return new LinstorSystem(view, cluster, evidence, removals);
 };
 
@@ -171,7 +172,7 @@ export class LinstorSystem implements StorageSystem {
         object: `LINSTOR resource ${replica.name}`,
         usedBy: usersOf(name, this.cluster),
         why: `no other node has a replica that is UpToDate: its last one is on ${node}`,
-        remedy: 'give it a second replica, and wait until it is UpToDate',
+        next: person('Give it a second replica, and wait until it is UpToDate.'),
         place: placeOfReplica(replica, this.view.pools),
         remote: true,
       };

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import type { Pod } from '../../clients/kubernetesObjects.js';
 import { hasEnded } from '../../clients/podLife.js';
-import { BACK_UP, type LastCopy, type StorageBackend } from '../backend.js';
+import { BACK_UP, toSave, type LastCopy, type StorageBackend } from '../backend.js';
 import { isStatic, podController, staysOnNode, withoutEndSlash, workloadOf } from '../../workloads/objects.js';
 import { isStoragePod } from '../parts.js';
 import { isAgentDirectory, isBelowSystemDirectory, isSystemDirectory } from './knownDirectories.js';
@@ -33,8 +33,8 @@ export const hostPaths: StorageBackend = (_, cluster, idle) => {
 };
 
 function ofIdle(copy: LastCopy): LastCopy {
-  const remedy = `${copy.remedy}; if its data is on another node, bind its workload to that one (nodeSelector)`;
-  return { ...copy, why: `${copy.why}, if its workload has ever run there`, remedy };
+  const next = toSave(BACK_UP, 'if its data is on another node, bind its workload to that one (nodeSelector)');
+  return { ...copy, why: `${copy.why}, if its workload has ever run there`, next };
 }
 
 function directoriesOf(pods: readonly Pod[], node: string): LastCopy[] {
@@ -51,7 +51,7 @@ function directoriesOf(pods: readonly Pod[], node: string): LastCopy[] {
       object: `hostPath ${path}`,
       usedBy: [...new Set(usedBy.map(workloadOf))],
       why: `the directory is on the disk of ${node}`,
-      remedy: BACK_UP,
+      next: toSave(BACK_UP),
       place: { path },
     };
   });

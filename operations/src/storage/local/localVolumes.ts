@@ -1,6 +1,6 @@
 import { namespacedName, type VolumeClaim, type Pod, type Volume } from '../../clients/kubernetesObjects.js';
 import { hasEnded } from '../../clients/podLife.js';
-import { BACK_UP, type LastCopy, type DataLocation, type StorageBackend } from '../backend.js';
+import { BACK_UP, toSave, type LastCopy, type DataLocation, type StorageBackend } from '../backend.js';
 import {
   type ClusterObjects,
   admittedNodes,
@@ -98,6 +98,8 @@ function isOfVolSync({ metadata: { name, ownerReferences = [] } }: VolumeClaim):
   );
 }
 
+const RUN_ELSEWHERE = 'if its data is on another node, run its workload only there (nodeSelector)';
+
 function lastCopy(node: string, { volume, claim, nodes }: Located, cluster: ClusterObjects): LastCopy {
   const { csi, hostPath, local } = volume.spec ?? {};
   const where = csi ? `by ${csi.driver}` : `in ${hostPath?.path ?? local?.path ?? 'a directory'}`;
@@ -106,7 +108,7 @@ function lastCopy(node: string, { volume, claim, nodes }: Located, cluster: Clus
     ...identityOf(volume, cluster),
     object: `PersistentVolume ${volume.metadata.name}`,
     why: `its only copy ${isOpen ? 'may be' : 'is'} on the disk of ${node}, ${where}`,
-    remedy: isOpen ? `${BACK_UP}; if its data is on another node, run its workload only there (nodeSelector)` : BACK_UP,
+    next: toSave(BACK_UP, ...(isOpen ? [RUN_ELSEWHERE] : [])),
     place: placeOf(volume),
     // The kubelet recreates only the directory of a hostPath.
     ...(!hostPath && { afterLoss: 'if a lost volume cannot be mounted afterwards, delete its claim' }),

@@ -1,6 +1,6 @@
-import type { Kubernetes } from '../../clients/kubernetes.js';
 import type { KubeObject, Pod } from '../../clients/kubernetesObjects.js';
 import { hasEnded } from '../../clients/podLife.js';
+import type { ClusterView } from '../../cluster/view.js';
 import { isSelected, untolerated } from '../../scheduler/nodeFilters.js';
 import { type NodesAndPods, podController, workloadOf } from '../../workloads/objects.js';
 
@@ -18,10 +18,10 @@ const WORKLOADS = {
  * A pod from the template of each workload that has none now, and of each CronJob: its earlier runs may have been on other
  * nodes. @throws when the API does not answer.
  */
-export async function readIdlePods(kubernetes: Kubernetes, { pods }: NodesAndPods): Promise<Pod[]> {
+export async function readIdlePods(view: ClusterView, { pods }: NodesAndPods): Promise<Pod[]> {
   const present = new Set(pods.filter((pod) => !hasEnded(pod) || podController(pod)?.kind === 'Job').map(workloadOf));
   const found = Object.entries(WORKLOADS).map(async ([kind, path]) => {
-    const all = (await kubernetes.list<Workload>(path)) ?? [];
+    const all = await view.list<Workload>(path);
     return all.flatMap((workload) => {
       const pod = podOf(kind, workload);
       return pod && (kind === 'CronJob' || !present.has(workloadOf(pod))) ? [pod] : [];

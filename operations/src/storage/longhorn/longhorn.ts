@@ -2,6 +2,7 @@ import type { Pod } from '../../clients/kubernetesObjects.js';
 import type { RemainingWork } from '../../runtime/time/waiting.js';
 import {
   BACK_UP,
+  toSave,
   type Absence,
   type Copy,
   type Departure,
@@ -45,17 +46,19 @@ import { readChartValues, chartResetWarnings, settingsFor } from './settings.js'
 import { named } from '../../runtime/words.js';
 import { person } from '../../runtime/findings/ways.js';
 
+const OR_DELETE = 'or, only if you do not need its data, stop its workload and delete its claim and its volume';
+
 /** Longhorn's replicas. A failed one is reused when its node returns, and only receives what has changed. */
-export const longhorn: StorageBackend = async ({ kubernetes }, cluster) => {
-  const [replicas = [], nodes = [], volumes = [], engines = [], settings = [], attachments = []] = await Promise.all([
-    kubernetes.list<Replica>(`${LONGHORN_API}/replicas`),
-    kubernetes.list<LonghornNode>(`${LONGHORN_API}/nodes`),
-    kubernetes.list<LonghornVolume>(`${LONGHORN_API}/volumes`),
-    kubernetes.list<Engine>(`${LONGHORN_API}/engines`),
-    kubernetes.list<SettingObject>(`${LONGHORN_API}/settings`),
-    kubernetes.list<LonghornAttachment>(`${LONGHORN_API}/volumeattachments`),
+export const longhorn: StorageBackend = async ({ view }, cluster) => {
+  const [replicas, nodes, volumes, engines, settings, attachments] = await Promise.all([
+    view.list<Replica>(`${LONGHORN_API}/replicas`),
+    view.list<LonghornNode>(`${LONGHORN_API}/nodes`),
+    view.list<LonghornVolume>(`${LONGHORN_API}/volumes`),
+    view.list<Engine>(`${LONGHORN_API}/engines`),
+    view.list<SettingObject>(`${LONGHORN_API}/settings`),
+    view.list<LonghornAttachment>(`${LONGHORN_API}/volumeattachments`),
   ]);
-  const chartValues = await readChartValues(kubernetes, settings);
+  const chartValues = await view.once(readChartValues, view.session.kubernetes, settings);
   return new Longhorn(cluster, { replicas, nodes, volumes, engines, settings, attachments, chartValues });
 };
 
@@ -108,11 +111,11 @@ class Longhorn implements StorageSystem {
     const { fates, guardsLastReplicas } = predictLonghornDrain(this.replicas, node, departure, away);
     const replicas = this.lastReplicas(node, away, earlier).map(({ volume, copy }): LastCopy => {
       if (fates.some((one) => one.volume === volume && one.fate === 'moves')) return copy;
-      const remedy = `${copy.remedy}; or, only if you do not need its data, stop its workload and delete its claim and its volume`;
+      const next = toSave(copy.next.text.replace(/\.$/, ''), OR_DELETE);
       return {
         ...copy,
         ...(guardsLastReplicas && { remote: true }),
-        ...(this.outlivesDrain(copy, node) && { remedy, mustBeDeleted: true }),
+        ...(this.outlivesDrain(copy, node) && { next, mustBeDeleted: true }),
       };
     });
     return [...replicas, ...withoutReplicas(node, this.objects, this.cluster)];
@@ -138,8 +141,10 @@ class Longhorn implements StorageSystem {
       if (others.length === 0) return [{ volume, copy }];
       const nodes = others.map(({ spec }) => spec?.nodeID).join(', ');
       const why = `this run first deletes its replicas on ${nodes}, and does not wait for new ones: its last good one is then on ${node}`;
-      const remedy = 'start its workload, so that Longhorn rebuilds them, or change fewer nodes in one run (--nodes)';
-      return [{ volume, copy: { ...copy, why, remedy } }];
+      const next = toSave(
+        'start its workload, so that Longhorn rebuilds them, or change fewer nodes in one run (--nodes)',
+      );
+      return [{ volume, copy: { ...copy, why, next } }];
     });
   }
 
@@ -277,8 +282,9 @@ function lastCopy(volume: string, { metadata, spec }: Replica, cluster: ClusterO
     ...longhornVolumeIdentity({ ...metadata, name: volume }, cluster),
     object: `Longhorn volume ${volume}`,
     why: `it has no healthy replica on another node and disk that are Ready: its last good one is on ${spec?.nodeID}`,
-    remedy:
+    next: toSave(
       'give it a second replica (numberOfReplicas), and wait until Longhorn has rebuilt it, which needs a pod that uses it',
+    ),
     afterLoss:
       'Longhorn cannot use the new disk while it lists a lost volume: delete its claim first, or the rollout stops for that',
     place: placeOfDisk(spec?.diskPath),
@@ -310,7 +316,7 @@ function withoutReplicas(
     ...identity,
     object: `Longhorn volume ${volume}`,
     why: `Longhorn lists no replica of it, so its data cannot be located: it may be on ${node}`,
-    remedy: `if the volume is gone, delete its PersistentVolume; otherwise repair Longhorn, or ${BACK_UP}`,
+    next: toSave(`if the volume is gone, delete its PersistentVolume; otherwise repair Longhorn, or ${BACK_UP}`),
     place: 'unknown',
   }));
 }

@@ -1,6 +1,8 @@
 import { namespacedName, type KubeObject } from '../../clients/kubernetesObjects.js';
 import { type ClusterObjects, volumeHasData, identityOf } from '../../workloads/objects.js';
-import { BACK_UP, type LastCopy, type VolumeCopies } from '../backend.js';
+import { BACK_UP, toSave, type LastCopy, type VolumeCopies } from '../backend.js';
+
+const TWO_COPIES = `give the pool two copies on different hosts, or ${BACK_UP}`;
 
 interface Pool {
   /** The name in Ceph, if it differs from the one in Kubernetes. */
@@ -60,7 +62,7 @@ export function unsafePool(node: string, owner: PoolOwner, cluster: ClusterObjec
   const about = {
     object: `Ceph pool ${namespacedName(owner)}`,
     why: `${why}, and ${node} has OSDs`,
-    remedy: `give the pool two copies on different hosts, or ${BACK_UP}`,
+    next: toSave(TWO_COPIES),
     place: 'device' as const,
   };
   const names = [owner.metadata.name, owner.spec?.name];
@@ -68,8 +70,8 @@ export function unsafePool(node: string, owner: PoolOwner, cluster: ClusterObjec
     (volume) => volumeHasData(volume) && names.includes(volume.spec?.csi?.volumeAttributes?.['pool']),
   );
   if (volumes.length === 0) {
-    const remedy = `${about.remedy}; to accept the loss of the whole pool, add '${namespacedName(owner)}' to rollout.expendableVolumes`;
-    return [{ ...about, remedy, name: namespacedName(owner), usedBy: [], wholeSystem: true }];
+    const accept = `to accept the loss of the whole pool, add '${namespacedName(owner)}' to rollout.expendableVolumes`;
+    return [{ ...about, next: toSave(TWO_COPIES, accept), name: namespacedName(owner), usedBy: [], wholeSystem: true }];
   }
   return volumes.map((volume) => ({ ...about, ...identityOf(volume, cluster) }));
 }

@@ -58,20 +58,20 @@ import { person } from '../../runtime/findings/ways.js';
  * `StorageSystem` in backend.ts explains each member of the result.
  * @param idle a stand-in pod for each workload that has none now.
  */
-export const rookCeph: StorageBackend = async ({ kubernetes }, cluster, idle) => {
-  const [clusters = [], budgets = [], ...owners] = await Promise.all([
-    kubernetes.list<CephCluster>('/apis/ceph.rook.io/v1/cephclusters'),
-    kubernetes.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),
-    kubernetes.list<PoolOwner>('/apis/ceph.rook.io/v1/cephblockpools'),
-    kubernetes.list<PoolOwner>('/apis/ceph.rook.io/v1/cephfilesystems'),
-    kubernetes.list<PoolOwner>('/apis/ceph.rook.io/v1/cephobjectstores'),
+export const rookCeph: StorageBackend = async ({ view }, cluster, idle) => {
+  const [clusters, budgets, ...owners] = await Promise.all([
+    view.list<CephCluster>('/apis/ceph.rook.io/v1/cephclusters'),
+    view.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),
+    view.list<PoolOwner>('/apis/ceph.rook.io/v1/cephblockpools'),
+    view.list<PoolOwner>('/apis/ceph.rook.io/v1/cephfilesystems'),
+    view.list<PoolOwner>('/apis/ceph.rook.io/v1/cephobjectstores'),
   ]);
   const own = clusters.filter((ceph) => !isExternal(ceph));
-  const pools = owners.flatMap((found) => found ?? []);
+  const pools = owners.flat();
   // A hold is the reason why Rook's budgets allow no eviction of an OSD now.
   const holds = new Map(
     await Promise.all(
-      own.map(async (ceph) => [ceph, await readHold(kubernetes, ceph, budgets, cluster.pods)] as const),
+      own.map(async (ceph) => [ceph, await readHold(view.session.kubernetes, ceph, budgets, cluster.pods)] as const),
     ),
   );
   const clustersOn = (node: string, away?: readonly string[]): CephOnNode[] =>
@@ -141,7 +141,7 @@ function lastCopies(onNode: CephOnNode, pools: PoolOwner[], cluster: ClusterObje
     found.push({
       ...about,
       why: `its only working monitor is on ${node}: without the monitor's database no data of this cluster can be read`,
-      remedy: 'run three monitors (spec.mon.count)',
+      next: person('Run three monitors (spec.mon.count).'),
       place: { path: dataDirectoryOf(ceph) },
     });
   if (osds.here.length === 0) return found;
@@ -150,7 +150,7 @@ function lastCopies(onNode: CephOnNode, pools: PoolOwner[], cluster: ClusterObje
     found.push({
       ...about,
       why: `${node} has OSDs, and the copies on other nodes may be incomplete: ${incomplete.found}`,
-      remedy: incomplete.cure ?? 'wait until Ceph has recovered',
+      next: person(sentence(incomplete.cure ?? 'wait until Ceph has recovered')),
       place: 'device',
     });
   return [...found, ...poolsIn(ceph, pools).flatMap((owner) => unsafePool(node, owner, cluster))];

@@ -39,7 +39,7 @@ describe('storage guard: PersistentVolumes on the disk of one node', () => {
       object: 'PersistentVolume pv-db-0',
       usedBy: ['StatefulSet data/db'],
       why: 'its only copy is on the disk of w1, in /var/local/pvc-1',
-      remedy: 'back it up, or move it to storage that other nodes have a copy of',
+      next: { text: 'Back it up, or move it to storage that other nodes have a copy of.' },
       place: { path: '/var/local/pvc-1' },
     });
   });

@@ -4,7 +4,7 @@ import type { LastCopy } from '../../../storage/backend.js';
 import { mayBeOnDataDisk } from '../../../storage/dataDisk.js';
 import { describeCopy, copyName } from '../../../storage/guard.js';
 import { findingsAbout, type Finding, type WayOut } from '../../../runtime/findings/finding.js';
-import { ended, named, capitalized, sentence } from '../../../runtime/words.js';
+import { ended, named, sentence } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
 
 const { blocker, warning } = findingsAbout('storage');
@@ -74,7 +74,7 @@ const UNCONFIRMED =
   'that disk, nothing is lost. Then replace only this node.';
 
 function ofCopy(copy: LastCopy, machine: string, isUnconfirmed: boolean): { message: string; next: WayOut } {
-  const next = person(isUnconfirmed ? UNCONFIRMED : (copy.mustBeDeleted ? capitalized : sentence)(copy.remedy));
+  const next = isUnconfirmed ? person(UNCONFIRMED) : copy.next;
   const loss = copy.place === 'unknown' || isUnconfirmed ? 'may' : 'would';
   return { message: `${copyName(copy)} ${loss} be lost with ${machine}, because ${ended(copy.why)}`, next };
 }

@@ -74,7 +74,7 @@ describe('preflight of a node that has the only copy of data', () => {
 
     it('blocks until a volume that is given up is deleted, unless its node leaves for good', async () => {
       const [refused] = await preflight(world, [change(world, 'w1')]);
-      assert.match(refused?.next?.text ?? '', /delete its claim and its volume$/);
+      assert.match(refused?.next?.text ?? '', /delete its claim and its volume\.$/);
       const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0'] };
       const blocked = async (how = {}) => blockers(await preflight(world, [change(world, 'w1', how)], { settings }));
       assert.match((await blocked()).join(), /lost-volume-in-the-way/);

@@ -23,7 +23,7 @@ import { kubernetesGuards, type KubernetesGuards } from './lifecycle/kubernetesG
 import { awaitOutput } from './lifecycle/settingsGuards';
 import { resourceHook } from './lifecycle/mocks';
 import { ownedBy } from './ownedObjects';
-import { hasNvidiaGpu } from '../config/nodes/variants';
+import { getsNvidiaSetup } from '../config/nodes/variants';
 
 export { NO_CLUSTER } from './installations';
 
@@ -192,7 +192,7 @@ const GPU_LABEL = 'nvidia.com/gpu.present';
  * have it in the stack file; otherwise some GPU nodes would get no pods.
  */
 export function runtimeClassScheduling({ nodes, talos }: Pick<StackConfig, 'nodes' | 'talos'>) {
-  const withGpu = Object.values(nodes).filter((node) => node.variant === 'gpu' || hasNvidiaGpu({ talos }, node));
+  const withGpu = Object.values(nodes).filter((node) => node.variant === 'gpu' || getsNvidiaSetup({ talos }, node));
   const labelled = withGpu.length > 0 && withGpu.every(({ labels }) => labels[GPU_LABEL] === 'true');
   const taints = withGpu.flatMap((node) => taintsOf(node.taints));
   const byText = new Map(taints.map(({ key, effect }) => [`${key} ${effect}`, { key, operator: 'Exists', effect }]));

@@ -17,7 +17,7 @@ import {
   type DataDiskPlan,
 } from './nodes/placement';
 import type { VmArguments } from './shapes/vm';
-import { hasGpu, hasGuestAgent, hasNvidiaGpu, templateId } from './nodes/variants';
+import { getsGpuSetup, hasGuestAgent, getsNvidiaSetup, templateId } from './nodes/variants';
 import { topologyLabels } from './nodes/topology';
 import { vmArgumentsOf } from './nodes/vmArguments';
 
@@ -232,7 +232,7 @@ function planNode(config: StackConfig, name: string, node: NodeConfig): NodePlan
     bios: node.bios,
     startup: planStartup(node, hasGuestAgent(config, node.variant)),
     onBoot: node.onBoot,
-    tags: [...new Set([...ownTags(config, node), ...(hasGpu(config, node) ? ['gpu'] : []), ...node.tags])].sort(),
+    tags: [...new Set([...ownTags(config, node), ...(getsGpuSetup(config, node) ? ['gpu'] : []), ...node.tags])].sort(),
     labels: { ...topologyLabels(config, node), ...node.labels },
     taints: node.taints,
     patches: node.patches,
@@ -274,7 +274,7 @@ function planAddons(config: StackConfig): AddonsPlan {
   const { addons, automation, bootstrap = [], cluster, gitops, nodes } = config;
   return {
     ...addons,
-    nvidiaRuntimeClass: addons.nvidiaRuntimeClass ?? Object.values(nodes).some((node) => hasNvidiaGpu(config, node)),
+    nvidiaRuntimeClass: addons.nvidiaRuntimeClass ?? Object.values(nodes).some((node) => getsNvidiaSetup(config, node)),
     automation: Object.keys(installedAutomation(automation)).length > 0,
     cilium: cluster.cni === 'cilium',
     gitops: gitops !== undefined,

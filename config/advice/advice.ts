@@ -17,7 +17,7 @@ import { volumesWithoutDisk } from '../rules/dataDisks';
 import { nodeEntries } from '../rules/rule';
 import type { StackConfig } from '../schema';
 import { duplicates, hasGpuDrivers, hasNvidia } from '../nodes/conditions';
-import { variantExtensions, hasNvidiaGpu } from '../nodes/variants';
+import { variantExtensions, getsNvidiaSetup } from '../nodes/variants';
 import { noDiskFor, noNewVm } from '../nodes/images';
 import { onlyVms } from '../nodes/metal';
 import { controlPlanesPerHost } from '../values/capacity';
@@ -89,7 +89,7 @@ function* controlPlaneSpread(config: StackConfig): Generator<Problem> {
 
 /** The name of a mapping does not show the maker of its card. */
 function* mixedGpus(config: StackConfig): Generator<Problem> {
-  const nodes = nodeEntries(config).filter(([, node]) => hasNvidiaGpu(config, node));
+  const nodes = nodeEntries(config).filter(([, node]) => getsNvidiaSetup(config, node));
   for (const [variant, sharing] of duplicates(nodes, ([, node]) => node.variant)) {
     const names = sharing.map(([name]) => name);
     if (hasGpuDrivers(variantExtensions(config, variant).filter((name) => !hasNvidia([name]))))

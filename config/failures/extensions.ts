@@ -2,7 +2,7 @@ import semver from 'semver';
 import { hasNvidia, presentName } from '../nodes/conditions';
 import { isPrivateExtension } from '../nodes/images';
 import { listOf, mapping } from '../reading/values';
-import { hasGpuDevice, variantExtensions } from '../nodes/variants';
+import { mayHaveGpu, variantExtensions } from '../nodes/variants';
 import { Problem, type Certainty } from '../problem';
 import type { PatchedMachine } from './machine';
 
@@ -71,7 +71,7 @@ function forNvidia(name: string, { config, node, setting }: PatchedMachine): Wai
   // A machine with its own UUID existed before the stack file, and can have a device that the file does not describe.
   const written = config.nodes[node.name];
   const certain = written?.uuid === undefined ? 'always' : 'on a new disk';
-  if (written && !hasGpuDevice(written)) return [certain, 'a GPU, and none is passed through', OTHER_VARIANT];
+  if (written && !mayHaveGpu(written)) return [certain, 'a GPU, and none is passed through', OTHER_VARIANT];
   const extensions = variantExtensions(config, node.variant).map(presentName);
   if (!hasNvidia(extensions) && !extensions.some(isPrivateExtension))
     return [certain, "NVIDIA's driver, which the variant lacks", 'Add the extension with its kernel modules.'];

@@ -1,6 +1,6 @@
 import type { ClusterPlan, NodePlan } from '../plan';
 import type { StackConfig } from '../schema';
-import { hasGpu } from '../nodes/variants';
+import { getsGpuSetup } from '../nodes/variants';
 
 /** Facts about the cluster for manifests, as Flux substitution variables. No secrets. */
 export function clusterFacts(
@@ -13,7 +13,7 @@ export function clusterFacts(
     NODES: names(() => true),
     CONTROL_PLANES: names(({ role }) => role === 'controlplane'),
     WORKERS: names(({ role }) => role === 'worker'),
-    GPU_NODES: names((node) => hasGpu({ talos }, node)),
+    GPU_NODES: names((node) => getsGpuSetup({ talos }, node)),
     STORAGE_NODES: names(({ satellite }) => satellite),
   };
   const entries = Object.entries(lists);

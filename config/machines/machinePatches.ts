@@ -7,7 +7,7 @@ import type { NodePlan } from '../plan';
 import type { StackConfig } from '../schema';
 import { patchesOf } from '../nodes/bootConfiguration';
 import { taintsOf } from '../values/taints';
-import { hasNvidiaGpu } from '../nodes/variants';
+import { getsNvidiaSetup } from '../nodes/variants';
 import { installDisk } from '../nodes/vmArguments';
 import { nicEntries } from './nics';
 import { olderLayers, type OlderLayer } from './olderLayers';
@@ -140,7 +140,7 @@ function variantPatch(config: StackConfig, node: NodePlan): object {
     name,
     ...(parameters.length > 0 && { parameters }),
   }));
-  const modules = [...(node.satellite ? drbd : []), ...(hasNvidiaGpu(config, node) ? nvidia : []), ...others];
+  const modules = [...(node.satellite ? drbd : []), ...(getsNvidiaSetup(config, node) ? nvidia : []), ...others];
   return modules.length === 0 ? {} : { machine: { kernel: { modules } } };
 }
 

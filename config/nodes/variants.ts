@@ -5,7 +5,8 @@ import { sortedEntries } from '../reading/values';
 import type { NodeConfig, Slot, StackConfig, Variant } from '../schema';
 
 type Talos = Pick<StackConfig, 'talos'>;
-type Node = Pick<NodeConfig, 'variant' | 'pci' | 'metal'>;
+type Devices = Pick<NodeConfig, 'pci' | 'metal' | 'unmanaged'>;
+type Node = Devices & Pick<NodeConfig, 'variant'>;
 
 /** Every stack file has these. Their templates share the ranges `proxmox.templateIds.a` and `.b`, in this order. */
 export const BUILT_IN_VARIANTS: readonly Variant[] = ['standard', 'gpu'];
@@ -34,22 +35,28 @@ export function schematicText(config: Talos, variant: Variant): string {
   });
 }
 
-/** Whether a card can be in the machine: by a mapping, by an option that prox-ops does not manage, or because it is no VM. */
-export function hasGpuDevice({ pci, metal, unmanaged = [] }: Pick<NodeConfig, 'pci' | 'metal' | 'unmanaged'>): boolean {
-  return pci.length > 0 || metal !== undefined || unmanaged.some((option) => /^hostpci\d+$/.test(option));
+/** Who gives the machine its cards. Undefined if it can have none. */
+function cardSource({ pci, metal, unmanaged = [] }: Devices): 'stack file' | 'unmanaged' | undefined {
+  if (pci.length > 0 || metal !== undefined) return 'stack file';
+  return unmanaged.some((option) => /^hostpci\d+$/.test(option)) ? 'unmanaged' : undefined;
+}
+
+/** Whether a GPU can be in the machine, so that the services of its drivers can start. */
+export function mayHaveGpu(node: Devices): boolean {
+  return cardSource(node) !== undefined;
 }
 
 /**
- * Whether prox-ops sets the node up for its GPU, with a tag and kernel modules. The variant `standard` may have drivers for nodes
- * that do not use them, and the patches of a node set up its unmanaged card.
+ * Whether prox-ops gives the node the tag and the kernel modules for its GPU. The variant `standard` may have drivers for nodes
+ * that do not use them. The patches of a node set up an unmanaged card: our modules would change a running configuration.
  */
-export function hasGpu(config: Talos, { variant, pci, metal }: Node): boolean {
-  if (BUILT_IN_VARIANTS.includes(variant)) return variant === 'gpu';
-  return hasGpuDevice({ pci, metal }) && hasGpuDrivers(variantExtensions(config, variant));
+export function getsGpuSetup(config: Talos, node: Node): boolean {
+  if (BUILT_IN_VARIANTS.includes(node.variant)) return node.variant === 'gpu';
+  return cardSource(node) === 'stack file' && hasGpuDrivers(variantExtensions(config, node.variant));
 }
 
-export function hasNvidiaGpu(config: Talos, node: Node): boolean {
-  return hasGpu(config, node) && hasNvidia(driversToSetUp(variantExtensions(config, node.variant)));
+export function getsNvidiaSetup(config: Talos, node: Node): boolean {
+  return getsGpuSetup(config, node) && hasNvidia(driversToSetUp(variantExtensions(config, node.variant)));
 }
 
 /**

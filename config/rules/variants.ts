@@ -3,7 +3,7 @@ import { unknownKeys } from './issues';
 import { Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { variant as variantName } from '../shapes/scalars';
-import { BUILT_IN_VARIANTS, variantExtensions, hasGpu, hasGpuDevice, variantsWithIds } from '../nodes/variants';
+import { BUILT_IN_VARIANTS, variantExtensions, getsGpuSetup, mayHaveGpu, variantsWithIds } from '../nodes/variants';
 import { nodeEntries, rule, type StackFileRule } from './rule';
 
 const PATCHED = ['cluster', 'controlplane', 'worker'];
@@ -34,7 +34,7 @@ export const VARIANT_RULES: StackFileRule[] = [
           `a variant of talos.extensions (${variants.join(', ')})`,
           variant,
         );
-      else if (needsCard && !hasGpuDevice(node))
+      else if (needsCard && !mayHaveGpu(node))
         yield new Problem(
           ['nodes', name, 'pci'],
           `a PCI mapping, because the variant is ${variant}`,
@@ -46,7 +46,7 @@ export const VARIANT_RULES: StackFileRule[] = [
   }),
 
   rule(['talos', 'nodes'], function* (config) {
-    const withGpu = Object.values(config.nodes).filter((node) => hasGpu(config, node));
+    const withGpu = Object.values(config.nodes).filter((node) => getsGpuSetup(config, node));
     for (const variant of new Set(withGpu.map((node) => node.variant))) {
       const problem = gpuProblem(variantExtensions(config, variant));
       if (problem)

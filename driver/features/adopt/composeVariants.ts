@@ -1,5 +1,5 @@
 import { hasGpuDrivers, presentName } from '../../../config/nodes/conditions';
-import { hasGpuDevice } from '../../../config/nodes/variants';
+import { mayHaveGpu } from '../../../config/nodes/variants';
 import { textsIn, type Mapping } from '../../../config/reading/values';
 import type { Variant } from '../../../config/schema';
 import { mainDocument } from '../../plan/machines/documents';
@@ -70,7 +70,7 @@ function groupOf({ node, metal }: Pair, all: Pair[]): 'metal' | 'vm-worker' | un
 function gpuVariantOf(pair: Pair): 'gpu' | 'nvidia' | undefined {
   const [devices, { extensions }] = [pciDevicesOf(pair), pair.node];
   if (devices.pci.length > 0 && hasGpuDrivers(extensions.map(presentName))) return 'gpu';
-  return hasGpuDevice(devices) && needsDevice(extensions) ? 'nvidia' : undefined;
+  return mayHaveGpu(devices) && needsDevice(extensions) ? 'nvidia' : undefined;
 }
 
 type Template = ReturnType<typeof templateOf>;

@@ -51,7 +51,9 @@ export function requireBackend(directory: string, environment = process.env): Ba
       "The backend of the state is not known, because Pulumi's login is encrypted and pulumi whoami does not give its address. " +
         'Set PULUMI_BACKEND_URL to the address that you gave pulumi login.',
     );
-  if (!backend) throw new Blocked('No backend is set for the state. Run pulumi login, or set PULUMI_BACKEND_URL.');
+  // The shell may have no `pulumi` to log in with, and `prox-ops env` needs a backend.
+  if (!backend)
+    throw new Blocked('No backend is set for the state. Set PULUMI_BACKEND_URL, or backend.url in Pulumi.yaml.');
   const { url, source } = backend;
   if (!KINDS.some((kind) => url.startsWith(`${kind}://`)))
     throw new Blocked(

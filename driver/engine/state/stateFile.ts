@@ -2,6 +2,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
+import { withPulumi } from '@prox-ops/operations/runtime/findings/remedy';
 import { Blocked } from '../../run/exit';
 import type { BackendFiles } from '../locks/files';
 import { importState } from '../pulumi/pulumiCli';
@@ -16,7 +17,7 @@ export async function requireCurrentLayout(files: BackendFiles): Promise<void> {
   if (/^version: *[1-9]/m.test((await files.read(LAYOUT)) ?? '')) return;
   throw new Blocked(
     `The state has the layout of Pulumi before 3.61: ${LAYOUT} does not have version 1. ` +
-      'Next: pulumi state upgrade',
+      `Next: ${withPulumi('pulumi state upgrade')}`,
   );
 }
 

@@ -54,6 +54,9 @@ describe("an edit of the stack's state", () => {
     rmSync(join(folder, 'meta.yaml'));
     renameSync(join(folder, 'stacks/prox-ops/lab.json'), join(folder, 'stacks/lab.json'));
     const changing = changeState(stack, { report: () => undefined }, () => assert.fail('the state was read'));
-    await assert.rejects(changing, /\.pulumi\/meta\.yaml does not have version 1.*Next: pulumi state upgrade/);
+    await assert.rejects(
+      changing,
+      /\.pulumi\/meta\.yaml does not have version 1.*Next: eval .* env.* && pulumi state upgrade/,
+    );
   });
 });

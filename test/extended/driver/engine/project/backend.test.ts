@@ -15,7 +15,10 @@ describe('the state backend', () => {
 
   it('is that of the variable, else of the project, else of the login', () => {
     const chosen = (env = {}) => requireBackend(project.path, { PULUMI_HOME: project.path, ...env }).url;
-    assert.throws(chosen, { exitCode: 2, message: /pulumi login.*PULUMI_BACKEND_URL/ });
+    assert.throws(chosen, {
+      exitCode: 2,
+      message: /state\. Set PULUMI_BACKEND_URL, or backend\.url in Pulumi\.yaml\.$/,
+    });
     write('credentials.json', '{"current": "file://login"}');
     assert.equal(chosen(), 'file://login');
     write('Pulumi.yaml', 'backend: { url: "s3://project" }');

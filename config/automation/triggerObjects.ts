@@ -1,7 +1,7 @@
 import type { RoleRule } from '@prox-ops/operations/clients/roles';
 import { SYNC_WAVE, TEMPLATE_LABEL } from './releaseTemplates';
 import type { StackConfig } from '../schema';
-import type { MaintenanceWindow } from '../releases/windows';
+import { type MaintenanceWindow, openingMinutes } from '../releases/windows';
 import { EXTERNAL_SECRET, externalSecretSpec } from './externalSecret';
 import { type Binding, CONTAINER_SECURITY, POD_SECURITY, containerResources, roleBinding } from './pods';
 import { DRIVER_SECRET, argoRolloutWorkflow, SCHEDULED, type Trigger, UNATTENDED, WORKFLOW } from './rolloutWorkflow';
@@ -89,10 +89,11 @@ function argo(id: string, kind: string, name: string, spec: object, after: strin
  * miss a window that was moved or added since. Only their minutes are copied, so that a run starts when a window opens.
  */
 function schedule(windows: readonly MaintenanceWindow[]): TriggerObject {
-  const minutes = windows.map(({ cron }) => /^\d+(?=\s)/.exec(cron.trim())?.[0] ?? '0');
+  const timezone = windows[0]?.timeZone ?? 'UTC';
+  const minutes = windows.flatMap((window) => openingMinutes(window, timezone));
   const spec = {
-    schedules: [...new Set(minutes.length > 0 ? minutes : ['0'])].map((minute) => `${minute} * * * *`),
-    timezone: windows[0]?.timeZone ?? 'UTC',
+    schedules: [...new Set(minutes.length > 0 ? minutes : [0])].map((minute) => `${minute} * * * *`),
+    timezone,
     concurrencyPolicy: 'Forbid',
     startingDeadlineSeconds: 1800,
     workflowSpec: { ...UNATTENDED_RUN, entrypoint: SCHEDULED },

@@ -53,6 +53,24 @@ export function openingsFrom(windows: readonly MaintenanceWindow[], time: number
   return openings.sort((a, b) => a.start - b.start);
 }
 
+/** The offset of a zone may change by half an hour in summer. */
+const SEASONS = [new Date('2026-01-15T00:00:00Z'), new Date('2026-07-15T00:00:00Z')];
+
+/** The minutes of an hour at which a window can open, on the clocks of `timeZone`. Zones may differ by a part of an hour. */
+export function openingMinutes(window: MaintenanceWindow, timeZone: string): number[] {
+  const [field = ''] = window.cron.trim().split(/\s+/);
+  const hourly = cronOf({ cron: `${field.startsWith('@') ? 0 : field} * * * *`, timeZone: 'UTC' });
+  const all = new Set(hourly.nextRuns(60, SEASONS[0]).map((start) => start.getUTCMinutes()));
+  // A range like `10-20` is one opening.
+  const first = [...all].filter((minute) => !all.has(minute - 1)).sort((a, b) => a - b);
+  const shifts = SEASONS.map((time) => minuteIn(timeZone, time) - minuteIn(window.timeZone, time));
+  return [...new Set(shifts.flatMap((shift) => first.map((minute) => (minute + shift + 60) % 60)))];
+}
+
+function minuteIn(timeZone: string, time: Date): number {
+  return Number(time.toLocaleString('en', { timeZone, minute: 'numeric' }));
+}
+
 /** The first moment from `start` at which no window is open. */
 function endOf(windows: readonly MaintenanceWindow[], start: number): number {
   let end = start;

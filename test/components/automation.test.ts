@@ -337,6 +337,18 @@ describe('Automation', () => {
         );
     });
 
+    it('starts a run at each minute at which a window opens, also in a zone that differs by half an hour', async () => {
+      const changed = await build(({ rollout }) => {
+        rollout.windows = [
+          { cron: '15,45 2 * * SUN', duration: 600, timeZone: 'Europe/Berlin' },
+          { cron: '0 2 * * SAT', duration: 600, timeZone: 'Asia/Kolkata' },
+          { cron: '5-20 2 * * FRI', duration: 600, timeZone: 'UTC' },
+        ];
+      });
+      const cron = spec<{ schedules: string[] }>(only(changed, 'CronWorkflow', 'prox-ops-rollout-window-1'));
+      assert.deepEqual(cron?.schedules, ['15 * * * *', '45 * * * *', '30 * * * *', '5 * * * *']);
+    });
+
     it('starts a run every hour, also without windows, which keeps to those of its checkout', async () => {
       const changed = await build(({ rollout }) => {
         const crons = ['0 2 * * WED,SUN', '@weekly', '30 1 * * SUN#1'];

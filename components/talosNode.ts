@@ -12,7 +12,7 @@ import type * as talos from '@pulumiverse/talos';
 import { noNewVm, whyNoDisk } from '../config/nodes/images';
 import { targetOf } from '../config/plan';
 import { taintsOf } from '../config/values/taints';
-import { vmNeedsOf, nextVmOf, usesFirewall, vmHardware } from '../config/machines/vmHardware';
+import { furtherOptions, vmNeedsOf, nextVmOf, usesFirewall, vmHardware } from '../config/machines/vmHardware';
 import { dependAfter, type Prerequisite, resolved } from './after';
 import { DataDisk, DataDiskSize } from './lifecycle/dataDisk';
 import { firewallHooks, type FirewallHooks } from './lifecycle/firewallHooks';
@@ -31,6 +31,7 @@ import {
   nextSchematic,
   type MachineConfigurationArgs,
 } from './machineConfiguration';
+import { vmOptionsHook } from './lifecycle/vmOptions';
 import { guardedNode, tagsWithOwnership, nodeDescription, NodeVm, nodeVmArgs, recordedHardware } from './nodeVm';
 import type { DataDiskPlan } from '../config/nodes/placement';
 import { ownMachineGuard, ownMachineWait } from './lifecycle/bootWait';
@@ -176,7 +177,9 @@ export class TalosNode extends pulumi.ComponentResource {
   private createIdentity(): NodeIdentity {
     const { node, access, config } = this.args;
     const macs = node.nics.map((nic) => nic.mac);
-    const devices = node.metal ? {} : deviceSlots(plannedOptions(vmHardware(config, node)));
+    const devices = node.metal
+      ? {}
+      : deviceSlots({ ...plannedOptions(vmHardware(config, node)), ...furtherOptions(node) });
     const args = {
       node: this.target(),
       ...(this.noNewVm && !node.kept && { noNewVm: this.noNewVm }),
@@ -241,6 +244,8 @@ export class TalosNode extends pulumi.ComponentResource {
     const booted = ownMachineWait(targetOf(node), secrets.talosconfig, nodeReadyTimeout, node.metal?.installDisk);
     const own = ownMachineGuard(targetOf(node), secrets.talosconfig);
     const disk = node.awaitsDisk ? [systemDiskHook(nextVmOf(node), this.proxmoxAccess())] : [];
+    const { options } = node.vm;
+    const further = options ? [vmOptionsHook(targetOf(node), options, this.args.access, nodeReadyTimeout)] : [];
     const permanent = permanentSettingsGuard(this.args.config, node, this.machine, secrets.talosconfig);
     return new MachineConfiguration(
       node,
@@ -252,6 +257,7 @@ export class TalosNode extends pulumi.ComponentResource {
         hooks: {
           beforeCreate: [
             ...this.firewall.beforeConfiguration,
+            ...further,
             ...disk,
             booted,
             ownerGuards.beforeConfiguration,

@@ -4,6 +4,7 @@ import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
 import { keyOf, serialOf, usualOptions } from '@prox-ops/operations/clients/diskSlots';
 import type { Unwrap } from '@pulumi/pulumi';
 import { SPEED_LIMITS } from '@prox-ops/operations/vmOptions/optionTable';
+import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { omit } from 'es-toolkit/object/omit';
 import type { Mapping } from '../reading/values';
 import { cloudInitOf } from './cloudInit';
@@ -30,7 +31,7 @@ const AGENT = { enabled: true, trim: true, timeout: '5s', waitForIp: { disabled:
  */
 export function vmHardware(config: StackConfig, node: NodePlan, volumes: string[] = []): VmHardware {
   const { cores, sockets, memory } = node.hardware;
-  const { agent, efiDisk, tpmState, usbs, watchdog, ...vm } = node.vm;
+  const { agent, efiDisk, tpmState, usbs, watchdog, ...vm } = omit(node.vm, ['options']);
   const datastoreId = node.storage;
   // Without the extension in its schematic, each shutdown would wait for an agent that does not exist.
   const hasAgent = hasGuestAgent(config, node.variant);
@@ -155,4 +156,9 @@ export function nextVm(config: StackConfig, node: NodePlan): object {
     dataDisks.map(({ storage }) => `${storage}:kept`),
   );
   return { ...hardware, name, tags, onBoot, startup, initialization: cloudInitOf(config, node) };
+}
+
+/** `vm.options` in the form of a comparison. The provider does not get them, so no state has them. */
+export function furtherOptions({ vm, vmId }: NodePlan): VmOptions {
+  return liveOptions(vm.options ?? {}, vmId);
 }

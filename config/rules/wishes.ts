@@ -1,4 +1,5 @@
 import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
+import { whyRefused } from '@prox-ops/operations/vmOptions/refusedOptions';
 import { Problem } from '../problem';
 import { valueAt } from '../reading/values';
 
@@ -16,6 +17,8 @@ interface Wish {
 /** A role or a node, or what these have about their VM. */
 const MACHINE = '(proxmox|(roles|nodes)\\.[^.]+)(\\.vm|\\.hardware)?';
 const of = (parent: string, keys: string): RegExp => new RegExp(`^${parent}\\.(${keys})$`);
+
+const VM_SETTINGS = `${packagePath('docs/machines.md')}#further-vm-settings`;
 
 const WISHES: Wish[] = [
   {
@@ -72,17 +75,20 @@ const WISHES: Wish[] = [
   {
     key: of(MACHINE, '(cpu\\.?)?affinity|(memory\\.)?hugepages|hookscript(fileid)?'),
     answer: 'Proxmox lets only root@pam set this, and no API token. Leave this key out.',
-    page: `${packagePath('docs/machines.md')}#further-vm-settings`,
+    page: VM_SETTINGS,
   },
   {
-    key: /\.vm\.rng[s0]?$/,
-    answer: 'Leave this key out. Talos needs no VirtIO random device, because Linux gathers its own entropy.',
-    page: `${packagePath('docs/machines.md')}#further-vm-settings`,
+    key: /\.vm\.(rng[s0]?|hotplug)$/,
+    answer:
+      "Write it below vm.options, as `qm config` shows it: { rng0: source=/dev/urandom, hotplug: 'disk,network' }.",
+    page: VM_SETTINGS,
   },
 ];
 
 /** @param typed the value as JSON. Without it, the key itself is the wish. */
 function answerTo(at: PropertyKey[], typed?: string): string | undefined {
+  const refused = at.slice(-3, -1).join('.') === 'vm.options' ? whyRefused(String(at.at(-1)), typed) : undefined;
+  if (refused !== undefined) return `${refused} See ${VM_SETTINGS}`;
   const path = at.map(String).join('.').toLowerCase().replaceAll(/[_-]/g, '');
   const wish = WISHES.find(({ key, value }) => key.test(path) && (typed === undefined ? !value : value?.test(typed)));
   const [matched = ''] = wish?.value?.exec(typed ?? '') ?? [];

@@ -7,7 +7,7 @@ import { flag, form, mappingId, oneOf, storage, text, whole } from './scalars';
 /*
  * Arguments of the Proxmox provider's VM, by their own names. This is a list of what is allowed. It leaves out what has
  * another key, what the safety of a replacement depends on, and what Proxmox refuses to an API token: that refusal would
- * come after the old VM was deleted.
+ * come after the old VM was deleted. `options` has the rest of what a token may set, in Proxmox's own words.
  */
 
 function some<T extends z.ZodRawShape>(shape: T) {
@@ -78,6 +78,25 @@ const share = z.strictObject({
   exposeXattr: flag.optional().describe('Support extended attributes.'),
 });
 
+const HOTPLUG = '(network|disk|cpu|usb|cloudinit)';
+const RNG_LIMIT = '(max_bytes=\\d{1,9}|period=[1-9]\\d{0,8})';
+const RNG = new RegExp(`^(?!.*\\b(\\w+)=.*\\b\\1=)(${RNG_LIMIT},)*(source=)?/dev/u?random(,${RNG_LIMIT})*$`);
+const bit = whole(0, 1);
+
+/** Only values that every supported Proxmox takes, and with which a VM starts. `whyRefused` has the other options. */
+const proxmoxOptions = some({
+  autostart: bit.describe('Proxmox ignores it.'),
+  hotplug: z
+    .union([bit, form(new RegExp(`^([01]|${HOTPLUG}(,${HOTPLUG})*)$`), "0, 1, or features like 'disk,network,usb'")])
+    .describe('What can be added while the VM runs, except `memory`.'),
+  localtime: bit.describe('The clock of the VM has local time.'),
+  migrate_downtime: amount(2000).describe('Longest pause of a migration, in seconds.'),
+  migrate_speed: whole(0, 1_000_000).describe('Speed limit of a migration, in MB/s.'),
+  rng0: form(RNG, "a random device like 'source=/dev/urandom,max_bytes=1024,period=1000'").describe('Random device.'),
+  shares: whole(0, 50_000).describe('Weight for ballooning.'),
+  tdf: bit.describe('Time drift fix.'),
+});
+
 const allowedArguments = some({
   agent: some({ trim: flag.describe('Trim disks after a move. Default: true.') }).describe('Guest agent.'),
   audioDevice: some({
@@ -121,6 +140,7 @@ const allowedArguments = some({
   ).describe('NICs, by slot (`net0`).'),
   numas: z.array(numaNode).describe('NUMA nodes of the VM.'),
   operatingSystem: some({ type: oneOf('l26', 'other').describe('Default: l26.') }).describe('Type of the guest.'),
+  options: proxmoxOptions.describe('Further options as `qm config` shows them. Each new VM gets them.'),
   scsiHardware: oneOf('virtio-scsi-single', 'virtio-scsi-pci').describe('SCSI controller. Default: the first.'),
   smbios: some({
     family: text.describe('Family.'),
@@ -156,12 +176,12 @@ type KeysOfBlock<Block> = Block extends (infer Entry)[]
     ? keyof Block[string & keyof Block]
     : keyof Block;
 
-/** Each argument that a stack file can set, like `machine` or `networkDevices.firewall`. */
+/** Each argument of the provider that a stack file can set, like `machine` or `networkDevices.firewall`. */
 export type SettableArgument = {
   [Key in keyof VmArguments]-?: NonNullable<VmArguments[Key]> extends object
     ? `${Key}.${KeysOfBlock<NonNullable<VmArguments[Key]>> & string}`
     : Key;
-}[keyof VmArguments];
+}[Exclude<keyof VmArguments, 'options'>];
 
 /** Without a row, the VM would get the device, and `status` would then report it as a manual change. */
 type NeedsRowInOptionTable = Record<Exclude<SettableArgument, ComparedArgument>, 'has no row'>;

@@ -55,7 +55,9 @@ describe('common kinds of cluster', function () {
       ...(role === 'worker' && {
         scsi0: 'local-lvm:disk-0,size=32G,iothread=1,mbps_rd=400,serial=boot',
         scsi1: 'local-lvm:disk-1,size=60G,backup=0,iops_wr=900',
-        rng0: 'source=/dev/urandom',
+        rng0: 'source=/dev/hwrng',
+        hotplug: 'disk,network',
+        localtime: '1',
         tags: 'gpu',
       }),
     }),
@@ -89,6 +91,8 @@ describe('common kinds of cluster', function () {
       it('names the installer of a clone after a replacement', async () => {
         assert.match(await lab.proxOps(2, 'roll', '--yes', '--replace', 'work'), /rng0/);
         await lab.proxOps(0, 'roll', '--yes', '--replace', 'work', '--set', 'rollout.acceptMissing=work:rng0');
+        const { hotplug, localtime } = (await lab.machine(worker())).vm;
+        assert.deepEqual([hotplug, String(localtime)], ['disk,network', '1']);
         assert.equal(await installer(), 'nocloud');
         assert.match(String((await lab.machine(worker())).vm['scsi1']), /backup=0/);
         assert.equal(readFileSync(lab.engine.stackFile, 'utf8').match(/platform: metal/g)?.length, 1);

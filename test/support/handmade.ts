@@ -297,7 +297,7 @@ export function talhelperLab(network: LabNetwork): HandmadeSpec {
           scsi2: 'vms-ceph:30,cache=writeback',
           net1: 'virtio=BC:24:11:00:01:02,bridge=vmbr0,mtu=9000',
           usb0: 'mapping=zigbee,usb3=1',
-          rng0: 'source=/dev/urandom',
+          rng0: 'source=/dev/hwrng',
         },
         patches: [...patches('storage', 2, {}, storageNic), { machine: { kubelet: { extraMounts: [mount] } } }],
       },

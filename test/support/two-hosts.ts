@@ -41,6 +41,7 @@ export const VM_ARGUMENTS = {
   networkDevices: { net0: { firewall: true, model: 'e1000', queues: 4 } },
   numas: [{ device: 'numa0', cpus: '0-3', hostnodes: '0', memory: 8192 }],
   operatingSystem: { type: 'other' },
+  options: { rng0: 'source=/dev/urandom' },
   scsiHardware: 'virtio-scsi-pci',
   smbios: { product: 'mini, v2' },
   tabletDevice: false,

@@ -1,5 +1,6 @@
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { counted, named } from '@prox-ops/operations/runtime/words';
+import { whyRefused } from '@prox-ops/operations/vmOptions/refusedOptions';
 import type { Project } from '../../engine/project/project';
 import { isSetByProxOps } from '../../plan/machines/configuration';
 import { groupedBy } from '../../run/format';
@@ -31,7 +32,8 @@ function asFinding(difference: Difference): Deviation {
     return { what, live, program: next, settle: 'nothing to do: it changes when the node is replaced', message };
   }
   const settle = toKeep === undefined ? 'the stack file has no key for it' : `to keep it, ${toKeep}`;
-  const remedy = toKeep === undefined ? 'The stack file has no key for it.' : `To keep it, ${toKeep}`;
+  const remedy =
+    toKeep === undefined ? (whyRefused(setting, live) ?? 'The stack file has no key for it.') : `To keep it, ${toKeep}`;
   return { what, live, program: next, settle, message: `${node} would lose ${setting} (${live}). ${remedy}` };
 }
 

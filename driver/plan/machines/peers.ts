@@ -1,9 +1,7 @@
 import { minBy } from 'es-toolkit/array/minBy';
 import { ZONE } from '@prox-ops/operations/clients/topology';
 import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
-import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { patchLayers } from '../../../config/machines/machinePatches';
-import { nextVm } from '../../../config/machines/vmHardware';
 import { variantExtensions } from '../../../config/nodes/variants';
 import { planCluster, type NodePlan } from '../../../config/plan';
 import { mergedDocuments } from '../../../config/reading/merged';
@@ -13,6 +11,7 @@ import type { MachineDifference } from '../rollPlan';
 import { differenceOf, isSetByProxOps } from './configuration';
 import { onlyIn, settingChanges } from './settings';
 import { oneLine } from './shown';
+import { nextOptions } from './vm';
 
 /**
  * How each new node differs from the existing node that is most like it. No rule can know which settings of a node are meant for
@@ -43,9 +42,7 @@ function compare(config: StackConfig, node: NodePlan, peer: NodePlan, encrypted:
   const settings = settingChanges(documents(twin), documents(node))
     .filter((change) => !isSetByProxOps(change) && (node.role === peer.role || !change.name.startsWith('cluster.')))
     .map((change) => differenceOf(node.name, change, encrypted));
-  const options = node.metal
-    ? []
-    : vmDifferences(plannedOptions(nextVm(config, twin)), plannedOptions(nextVm(config, node)));
+  const options = node.metal ? [] : vmDifferences(nextOptions(config, twin), nextOptions(config, node));
   const unmanaged = (config.nodes[peer.name]?.unmanaged ?? []).map((setting) => ({
     setting,
     live: 'unmanaged',

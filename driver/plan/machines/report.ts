@@ -31,6 +31,7 @@ import {
   type ComparisonSources,
   type MachineReading,
 } from './compare';
+import { editsForNextVm } from './editsForNextVm';
 import { renamedNics, type NicChange, type NicSources } from './nicNames';
 import { differencesFromPeers } from './peers';
 import { configurationsOf, NEW_SCHEMATIC, withPlaintexts } from './render';
@@ -98,11 +99,13 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     const isReady = !isOff && nodes.some((one) => one.metadata.name === node && holds(one, 'Ready'));
     const isOut = lease?.inProgress.some((one) => one.node === node) === true;
     const gets = action ? RENEWALS[action] : isConfigured ? 'configuration' : undefined;
+    const sides = context.machines?.sides.get(node);
+    if (sides && gets !== 'vm') report.findings.push(...editsForNextVm(config, sides));
     if (!gets) continue;
     sources ??= await sourcesOf(stack, plan, context);
     const [next, reading] = await Promise.all([
       appliedConfiguration(context.state, node) && sources.nextConfiguration(planned),
-      readingOf(sources.talos, context.machines?.sides.get(node), gets, isReady),
+      readingOf(sources.talos, sides, gets, isReady),
     ]);
     const compared = compareMachine(sources, planned, { gets, next }, reading);
     if (compared.nodeEdit) edits.set(node, compared.nodeEdit);

@@ -1,3 +1,4 @@
+import { pick } from 'es-toolkit/object/pick';
 import { busOf, keyOf, slotAt } from '@prox-ops/operations/clients/diskSlots';
 import { optionFamily, OPTION_KINDS } from '@prox-ops/operations/vmOptions/optionTable';
 import { type VmDifference, vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
@@ -6,16 +7,22 @@ import { type NodePlan, reservedTags } from '../../../config/plan';
 import { mapping, withValueAt, type Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { vmArguments } from '../../../config/shapes/vm';
-import { nextVm } from '../../../config/machines/vmHardware';
+import { furtherOptions, nextVm } from '../../../config/machines/vmHardware';
 import type { StackEdit } from '@prox-ops/operations/runtime/findings/finding';
 import { scratchDisksOf } from '../../../config/nodes/scratchDisks';
 import { actionFor, ACTIONS } from '../drift/actions';
 import { oneLine } from './shown';
 
+/** All options of a node's next VM. */
+export function nextOptions(config: StackConfig, node: NodePlan): VmOptions {
+  return { ...plannedOptions(nextVm(config, node)), ...furtherOptions(node) };
+}
+
 /** How the next VM of a node differs from the live one. @param applied the inputs of the VM in the state. */
 export function compareVm(config: StackConfig, node: NodePlan, live: VmOptions, applied?: object): VmDifference[] {
-  const next = plannedOptions(nextVm(config, node));
-  const differences = vmDifferences(live, next, applied && plannedOptions(applied)).filter(
+  // No state has `vm.options`. One that the VM lacks counts as an edit of the stack file, and another value as a manual change.
+  const last = applied && { ...plannedOptions(applied), ...pick(furtherOptions(node), Object.keys(live)) };
+  const differences = vmDifferences(live, nextOptions(config, node), last).filter(
     // Protection has its own finding, because no new VM can undo it.
     ({ setting }) => ACTIONS[actionFor(setting)].outcome !== 'no matter' && setting !== 'protection',
   );
@@ -120,7 +127,9 @@ export function argumentsToKeep(difference: VmDifference, options: VmOptions): [
   const { block } = OPTION_KINDS[kind] ?? {};
   if (live === undefined) return [];
   let settings: [string[], unknown][];
-  if (block === 'numas' || block === 'virtiofs') {
+  if (!(kind in OPTION_KINDS)) {
+    settings = [[['options', option], /^[\d.]+$/.test(live) ? Number(live) : live]];
+  } else if (block === 'numas' || block === 'virtiofs') {
     const slots = Object.keys(options).filter((one) => optionFamily(one) === kind);
     const list = slots.sort().map((device) => ({
       ...(block === 'numas' && { device }),

@@ -236,8 +236,8 @@ describe('what fails on a machine', () => {
 });
 
 describe('the refusal of a stack file', () => {
-  it('says that a VM needs no random device', () =>
-    assert.throws(() => stack({ worker: { ...VM, vm: { rngs: [{}] } } }), /vm\.rngs: .*entropy/));
+  it('says where a random device belongs', () =>
+    assert.throws(() => stack({ worker: { ...VM, vm: { rngs: [{}] } } }), /vm\.rngs: .*vm\.options.*rng0/));
 
   it('says that the file is nested too deeply', () =>
     assert.match(problemsIn(briefPatched('['.repeat(5000) + ']'.repeat(5000))), /It is nested too deeply/));

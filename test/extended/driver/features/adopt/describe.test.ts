@@ -29,6 +29,7 @@ import {
   talhelperLab,
   terraformLab,
 } from '../../../../support/handmade';
+import { vmArgumentsOf } from '../../../../../config/nodes/vmArguments';
 import { inNewForm } from '../../../../support/new-form';
 import { readMetal } from '../../../../../driver/features/adopt/metal';
 
@@ -319,6 +320,20 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     assert.deepEqual(
       [talos.extensions.standard, talos.secureBoot, talos.customization],
       [['frr'], { standard: true }, { standard: { bootloader: 'sd-boot' } }],
+    );
+  });
+
+  it("keeps further options in Proxmox's own words, and lists those that need root as unmanaged", async () => {
+    const options = { hotplug: 'disk,network', rng0: 'source=/dev/urandom', shares: 500 };
+    const { lost, config } = await adopted(function withOptions(network) {
+      const spec = talhelperLab(network);
+      Object.assign(spec.nodes.at(-1)?.options ?? {}, options, { affinity: '0-1' });
+      return spec;
+    });
+    const node = config.nodes['storage'] ?? assert.fail();
+    assert.deepEqual(
+      [lost, node.unmanaged, vmArgumentsOf(config, node).options],
+      [['affinity'], ['affinity'], options],
     );
   });
 

@@ -169,7 +169,7 @@ function runOf(command: string, timeout: number, leavesState = false): Run {
           if (isUnresponsive) giveUp('Pulumi was stopped, because the bucket of the state has not answered for');
         });
       const finish = ({ code, signal: killedBy, stdout, stderr }: EndedProgram): void => {
-        if (code === 0) return resolve({ stdout: stdout.replace(/\r?\n$/, ''), stderr, code });
+        if (code === 0) return resolve(resultOf(code, stderr, stdout.replace(/\r?\n$/, '')));
         const how = killedBy === null ? `pulumi ${args[0]} failed` : endedBy(String(args[0]), killedBy);
         reject(passphraseProblem(stderr, env) ?? failed(code ?? NOT_STARTED, `${how}\n${stderr}\n${stdout}`));
       };
@@ -183,7 +183,10 @@ function runOf(command: string, timeout: number, leavesState = false): Run {
     });
 }
 
+function resultOf(code: number, stderr: string, stdout = ''): CallResult {
+  return { stdout, stderr, code, toString: () => `code: ${code}\n stderr: ${stderr}` };
+}
+
 function failed(code: number, stderr: string, err?: Error): Error {
-  const text = `code: ${code}\n stderr: ${stderr}`;
-  return createCommandError({ stdout: '', stderr, code, ...(err && { err }), toString: () => text });
+  return createCommandError(Object.assign(resultOf(code, stderr), err && { err }));
 }

@@ -38,7 +38,7 @@ async function waitUntilReady(connection: Connection, signal: AbortSignal): Prom
 }
 
 function missing(watched: ListWatch<KubernetesObject>[]): string[] {
-  return watched.flatMap((list) => list.list().flatMap((object) => problem(object as Controller)));
+  return watched.flatMap((list) => list.list().flatMap((object) => problem(object)));
 }
 
 function problem({ metadata, spec, status }: Controller): string[] {

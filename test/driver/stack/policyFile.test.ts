@@ -34,7 +34,10 @@ describe('the policy file of a stack', () => {
     assert.deepEqual(await problems({ all: 'advisory', 'hosts-loss': 'mandatory' }), [
       "line 3, hosts-loss: This entry has no effect, because there is no policy 'hosts-loss'. Did you mean 'host-loss'?",
     ]);
-    assert.match((await problems({ constructor: {} })).join(), /no policy 'constructor'.*prox-ops:policyPacks/);
+    assert.match(
+      (await problems(JSON.parse('{ "constructor": {} }'))).join(),
+      /no policy 'constructor'.*prox-ops:policyPacks/,
+    );
   });
 
   it('lists every wrong level, setting and type', async () => {

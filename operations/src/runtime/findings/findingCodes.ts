@@ -271,7 +271,7 @@ export const WARNING_CODES = {
   'release-failed-before': 'The release was rolled back on a node before.',
   'setting-loss-accepted':
     'A node loses a setting that the stack file lacks, and `rollout.acceptMissing` accepts that.',
-  'setting-only-stored': 'A changed setting does not reach existing objects, because Talos only creates missing ones.',
+  'setting-only-stored': 'A changed setting reaches only new objects or VMs.',
   'storage-depends-on-host': 'A storage system would lose its majority if one host died.',
   'storage-majority-on-fewer-hosts':
     'After this run, the majority of a storage system depends on fewer hosts than now.',

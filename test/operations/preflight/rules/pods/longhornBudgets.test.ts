@@ -22,7 +22,7 @@ function codes(userNode: string) {
   const evict = pods.filter((pod) => pod.spec.nodeName === 'w1');
   const leaving = { node: 'w1', evict, unplaceable: evict, repaired: undefined };
   const state = { budgets: [budget], pods, volumes: [volume] };
-  return budgetFindings(leaving as never, state as never, DEFAULT_SETTINGS, 0).map(({ code }) => code);
+  return budgetFindings(leaving, state as never, DEFAULT_SETTINGS, 0).map(({ code }) => code);
 }
 
 describe("the budget of Longhorn's attacher", () => {

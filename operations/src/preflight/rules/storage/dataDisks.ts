@@ -16,8 +16,8 @@ const { blocker } = findingsAbout('storage');
 /** Data disks that would not outlive their VM. The first step of each node asks again. */
 export async function dataDiskFindings(api: Api, cluster: string, changes: NodeChange[]): Promise<Finding[]> {
   const found = changes.map(async (change): Promise<Finding[]> => {
-    const { name: node, vmId, vmHost, host = '', dataSlots } = change;
-    const user = { cluster, node, vmId, host: vmHost ?? host, slots: dataSlots };
+    const { name: node, vmId, dataSlots } = change;
+    const user = { cluster, node, vmId, host: await hostOf(api, change), slots: dataSlots };
     const problem = await findProblem(api, user, change).catch((error: unknown) => unreadDisk(api, user, error));
     if (!problem) return [];
     const { message, next = '' } = problem;
@@ -25,6 +25,13 @@ export async function dataDiskFindings(api: Api, cluster: string, changes: NodeC
     return [blocker('data-disk-not-transferable', { node, object: 'data disk', message, next: way })];
   });
   return (await Promise.all(found)).flat();
+}
+
+/** In the middle of a removal, neither the state nor the stack file names it any more. */
+async function hostOf(api: Api, { vmId, vmHost, host }: NodeChange): Promise<string> {
+  const listed = async (): Promise<string | undefined> =>
+    (await machines(api).catch(ignoreProxmoxError))?.find(({ vmid }) => vmid === vmId)?.node;
+  return vmHost ?? host ?? (await listed()) ?? '';
 }
 
 async function findProblem(api: Api, user: DiskUser, change: NodeChange): Promise<PreconditionFailed | undefined> {

@@ -7,5 +7,9 @@ import { configuration, Recording } from './recording';
 const session = new Session();
 session.connect();
 session.post('Debugger.enable');
-process.on('unhandledRejection', (error) => console.log(String(error)));
+// As Pulumi's own handler does.
+process.on('unhandledRejection', (error) => {
+  console.log(String(error));
+  process.exitCode = 1;
+});
 void Recording.of(configuration(), undefined, { refusal: 'a wrong patch' });

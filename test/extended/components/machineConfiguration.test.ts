@@ -26,8 +26,10 @@ describe('machine configurations, rendered and validated by talosctl', () => {
 
   it('end the program with their error if Talos refuses them', async () => {
     const program = ['--require', 'tsx/cjs', join(__dirname, '../../components/support/refusedConfiguration.ts')];
-    const { stdout } = await promisify(execFile)(process.execPath, program, { timeout: 90_000, killSignal: 'SIGKILL' });
-    assert.match(stdout, /Talos refuses the machine configuration of k8s-work-1/);
+    await assert.rejects(promisify(execFile)(process.execPath, program, { timeout: 90_000, killSignal: 'SIGKILL' }), {
+      code: 1,
+      stdout: /Talos refuses the machine configuration of k8s-work-1/,
+    });
   });
 
   describe('of a cluster at home', () => {

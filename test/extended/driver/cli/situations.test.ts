@@ -320,6 +320,8 @@ describe('the command line in the project of a destroyed cluster', () => {
 
   async function proxOps(line: string): Promise<[exitCode: unknown, output: string]> {
     let output = '';
+    // Each command cleans up at the exit. Here they share one process, and Node's warning about that would be in the output.
+    process.setMaxListeners(process.getMaxListeners() + 1);
     const streams = [process.stdout, process.stderr].map((stream) => [stream, stream.write.bind(stream)] as const);
     for (const [stream] of streams) stream.write = (text: string) => Boolean((output += text));
     try {

@@ -74,6 +74,18 @@ describe('a VM whose ISO is out of reach', function () {
     await assertWhole(day);
   });
 
+  it('blocks its restart before the drain', async () => {
+    const day = await BadDay.start();
+    day.site.proxmox.site.vms.find(112)!.config['ide0'] = DELETED;
+    day.edit({ 'nodes.w2.hardware.memory': 12_288 });
+    await assertRuns(day, 'roll', 2);
+    const preflight = day.site.site.events.findLast((event) => event.type === 'preflight');
+    assert.deepEqual(
+      preflight?.blockers.map(({ code }) => code),
+      ['vm-cannot-start'],
+    );
+  });
+
   it('keeps its host from being drained, and is named by a shutdown', async () => {
     const day = await BadDay.start();
     day.site.proxmox.site.vms.find(113)!.config['ide0'] = DELETED;

@@ -60,7 +60,7 @@ describe('a first build of real Talos nodes, with one mistake after the other', 
     lab.set('cluster.nameservers', [NOBODY]);
     // In a container, Talos needs no time server. So the first name that it must look up is that of a registry.
     pullFrom('mirror.test');
-    const held = await lab.command('run', 'prox-ops', 'roll', '--yes', '--nodes', WORKER, '--replace', WORKER);
+    const held = await lab.command('run', 'prox-ops', 'roll', '--yes', '--replace', WORKER);
     assert.equal(held.code, 4, held.output);
     const status = (await lab.command('run', 'prox-ops', 'status')).output.replaceAll(/\s+/g, ' ');
     assert.match(status, /lab-work-1 is down\. No name server answers the machine \(192\.168\.77\.3\)/);

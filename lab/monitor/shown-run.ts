@@ -67,6 +67,8 @@ const OF_OUTCOME: Record<string, Act[]> = {
 
 /** No other event announces the new configuration that may cure a node. */
 const CURE = 'the new machine configuration is applied first';
+/** This is confirmed with a plan that ends before any run starts. */
+const HALF_CREATED = 'removing the half created VM';
 const TAKES_BACK = /reverting it first|returning (it|them) to service/;
 
 /** I15 for one run. It gets the run's events and what really happens to the nodes, both in their order. */
@@ -152,6 +154,7 @@ export class ShownRun {
   private onAnnouncement({ type, node = '', what = '', message = '' }: ShownEvent): void {
     if (type === 'progress' && message.startsWith(CURE))
       for (const name of node.split(', ')) this.first.set(name, this.first.get(name) ?? ['reconfigured']);
+    if (type === 'progress' && message.startsWith(HALF_CREATED)) this.first.set(node, ['stopped', 'deleted']);
     if (type !== 'run.reconciled' || !TAKES_BACK.test(what)) return;
     // Only this sentence has the names. Its other words are no nodes, so they allow nothing.
     for (const name of what.split(/[ ,:]+/)) {

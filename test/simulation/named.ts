@@ -357,6 +357,11 @@ export const NAMED: Record<string, Omit<Schedule, 'seed'>> = {
     longhorn: 'always-allow',
     events: [at('roll', 11, { kind: 'old state', node: 'w2' })],
   },
+  'the log announces the removal of a VM that an old state does not know': {
+    nodes: ['w2'],
+    keepsDisks: true,
+    events: [at('roll', 22, { kind: 'old state', node: 'w2' })],
+  },
   'a shutdown also stops a worker whose power returns meanwhile': {
     nodes: ['w3'],
     method: 'shutdown',

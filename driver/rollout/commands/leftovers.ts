@@ -65,6 +65,7 @@ export async function removeInterruptedVms(
 ): Promise<Next> {
   const removed = interruptedVms.map(({ vm }) => vmText(vm));
   if (!(await options.confirm({ ...plan, removed }, report))) return stoppedBy(notConfirmed(), options.log);
+  for (const { vm } of interruptedVms) options.log.progress(`removing the half created VM ${vm.vmId}`, vm.name);
   // If the state never had these VMs, their removal does not change the preview, and the node need not wait for another one.
   const digest = await updateDigest({ ...options, planDigest, policyPacks: options.policyPacks ?? [] });
   await reconcile(options);

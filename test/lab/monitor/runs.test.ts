@@ -94,6 +94,13 @@ describe('safety monitor, I15: the plan of a run', () => {
     ]);
   });
 
+  it('lets a run delete a half created VM only if it has announced that for this node', async () => {
+    open('roll');
+    log('progress', { node: 'another', message: 'removing the half created VM 113' });
+    scene.deleteVm(NODE);
+    assert.deepEqual(await reported(), [unplanned('stopped'), unplanned('deleted')]);
+  });
+
   it('lets abort restart a node that it reports, but delete none', async () => {
     open('abort');
     scene.deleteVm(NODE);

@@ -41,9 +41,10 @@ export async function abortRollout(options: NodeUpdateOptions, node?: string): P
   const run = withPermissions(options, toRestore(names));
   const methods = names.map((name) => new Restorable(inBatchOf(lease, name, run), name));
   const { ending, problems } = await recover(options, methods, 'abort');
-  if (ending === 'unfinished') throw await unfinished(options, problems);
   const result: Result = { outcome: 'done', exitCode: ExitCode.ok, message: 'aborted' };
-  await cleanUpAfterCrash(options, await stackConfig(stack), result);
+  // Flux is resumed also if a node stays out of service, as after a rollout.
+  await cleanUpAfterCrash(options, await stackConfig(stack), ending === 'unfinished' ? undefined : result);
+  if (ending === 'unfinished') throw await unfinished(options, problems);
 }
 
 /** What this lease has out of service, and what the state has half replaced now. */

@@ -10,6 +10,14 @@ export const NAMED_WAYS_OUT: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'ceph' },
   ],
+  'an abort that cannot return its node, while Flux is suspended': [
+    [
+      { does: 'edit', kinds: ['merged release'], seed: 952885575 },
+      { does: 'edit in a run', kinds: ['address', 'merged release'], seed: 866816747 },
+      { does: 'killed run', seed: 2143006153 },
+    ],
+    { system: 'ceph', data: 'ceph', isLarge: true, adopted: 'ISO' },
+  ],
   'a new minor of Kubernetes while a worker is unfinished, and another node blocks the rest': [
     [
       { does: 'edit', kinds: ['Talos patch'], seed: 425414127 },

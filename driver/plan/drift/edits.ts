@@ -84,8 +84,8 @@ function hardwareEdits({ config, state }: Known, { wanted, recorded: { vm }, liv
   }));
   const edited = vmDifferences(plannedOptions(vm), options)
     .filter(({ setting }) => !waiting.some((one) => one.setting === setting))
-    // The name follows the node, and the notes and the backup flag follow other keys.
-    .filter(({ setting }) => !/^(name|description|\w+\d\.backup)$/.test(setting))
+    // The name follows the node, and the backup flag follows another key.
+    .filter(({ setting }) => !/^(name|\w+\d\.backup)$/.test(setting))
     // A data disk that its VM still owns, as after `adopt`, gets its serial number only with the next VM.
     .filter(({ setting, live: was }) => was !== undefined || !/^(scsi|virtio|sata)\d+\.serial$/.test(setting))
     .map(({ setting, live: was, next: want }) => ({

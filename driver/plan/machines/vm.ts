@@ -23,8 +23,8 @@ export function compareVm(config: StackConfig, node: NodePlan, live: VmOptions, 
   // No state has `vm.options`. One that the VM lacks counts as an edit of the stack file, and another value as a manual change.
   const last = applied && { ...plannedOptions(applied), ...pick(furtherOptions(node), Object.keys(live)) };
   const differences = vmDifferences(live, nextOptions(config, node), last).filter(
-    // Protection has its own finding, because no new VM can undo it.
-    ({ setting }) => ACTIONS[actionFor(setting)].outcome !== 'no matter' && setting !== 'protection',
+    // Protection has its own finding, because no new VM can undo it. The notes reach every new VM.
+    ({ setting }) => ACTIONS[actionFor(setting)].outcome !== 'no matter' && !/^(protection|description)$/.test(setting),
   );
   return differences.map((difference) => {
     const { setting, option, part = '', live: storage } = difference;

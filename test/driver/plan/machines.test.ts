@@ -215,4 +215,8 @@ describe('plan: the live machine and the next one', () => {
     assert.match(text, /path: \/var\/a, content: \(hidden\)/);
     assert.doesNotMatch(text + remedy, /hush/);
   });
+
+  it("does not name the owner's notes, which the next VM gets", async () => {
+    assert.deepEqual(await plan({ vm: { description: 'the NAS is on port 3' } }), await plan({}));
+  });
 });

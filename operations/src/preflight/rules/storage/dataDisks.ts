@@ -27,7 +27,7 @@ export async function dataDiskFindings(api: Api, cluster: string, changes: NodeC
   return (await Promise.all(found)).flat();
 }
 
-/** In the middle of a removal, neither the state nor the stack file names it any more. */
+/** The host of the node's VM. In the middle of a removal, only Proxmox still knows it. */
 async function hostOf(api: Api, { vmId, vmHost, host }: NodeChange): Promise<string> {
   const listed = async (): Promise<string | undefined> =>
     (await machines(api).catch(ignoreProxmoxError))?.find(({ vmid }) => vmid === vmId)?.node;

@@ -76,10 +76,11 @@ const timeOf = (waits: Waits = []): number => sum(waits.map((wait) => REALISTIC[
  * @param began when the command was started, and `ended` when it exited, in milliseconds since the epoch.
  */
 export function profileOf(strategy: Strategy, events: LoggedEvent[], began: number, ended: number): ProfileRow[] {
-  const { nodes, prepareMs = 0 } = reportOf(events);
+  const { nodes } = reportOf(events);
   const times = (type: LoggedEvent['type']): number[] =>
     events.filter((event) => event.type === type).map(({ at }) => Date.parse(at));
   const [confirmed = NaN] = times('run.started');
+  const [firstNodeBegan = NaN] = times('node.started');
   const lastNodeEnded = times('node.finished').at(-1) ?? NaN;
   const inNodes = sum(nodes.map(({ ms }) => ms));
   const inPhases = NODE_PARTS[strategy].map((part) => {
@@ -90,10 +91,10 @@ export function profileOf(strategy: Strategy, events: LoggedEvent[], began: numb
   const own = (what: string, ms: number): ProfileRow => ({ what, ms, unavoidable: 0 });
   return [
     own('preview, plan and preflight', confirmed - began),
-    { what: 'templates', ms: prepareMs, unavoidable: timeOf(TEMPLATES[strategy]) },
+    { what: 'before the first node', ms: firstNodeBegan - confirmed, unavoidable: timeOf(TEMPLATES[strategy]) },
     ...inPhases,
     own('Pulumi and the state, for each node', inNodes - sum(inPhases.map(({ ms }) => ms))),
-    own('between the nodes', lastNodeEnded - confirmed - prepareMs - inNodes),
+    own('between the nodes', lastNodeEnded - firstNodeBegan - inNodes),
     own('after the last node', ended - lastNodeEnded),
   ];
 }

@@ -258,7 +258,14 @@ export class SimulatedSite implements Site {
     host = 'laptop',
     flags: Pick<
       RollOptions,
-      'replace' | 'nodes' | 'maxNodes' | 'whyNotNode' | 'whyStopAfterNode' | 'plansAgain' | 'failedReleases'
+      | 'replace'
+      | 'nodes'
+      | 'maxNodes'
+      | 'whyNotNode'
+      | 'whyStopAfterNode'
+      | 'plansAgain'
+      | 'failedReleases'
+      | 'onEarlyBlockers'
     > = {},
   ): Run {
     const { nodes, parallel } = this.request;

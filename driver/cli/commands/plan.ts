@@ -19,7 +19,8 @@ import { planAsRoll, previewAsRoll } from '../../rollout/commands/previewAsRoll'
 import { openStack } from '../../engine/project/project';
 import { previewRollbacks } from '../../features/backup/rollbacks';
 import type { FullPlan } from '../../plan/readPlan';
-import { withPlanOptions, type PlanFlags } from './planOptions';
+import type { EarlyOptions } from '../../plan/earlyBlockers';
+import { showingEarlyBlockers, withPlanOptions, type PlanFlags } from './planOptions';
 import { type ExitCodeFlag, exitCodeOfPlan } from '../pending';
 import { hasOutdatedComponents, plannedComponents } from '../../rollout/cluster/talosManifests';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
@@ -50,7 +51,7 @@ export async function planCommand(
   const stack = await openStack(project);
   await previewRollbacks(project, stack);
   const options = withPlanOptions(stack, flags);
-  const { plan, report, cluster } = await readWholePlan(stack, options);
+  const { plan, report, cluster } = await readWholePlan(stack, { ...options, ...showingEarlyBlockers(flags) });
   for (const file of files) replaceFile(file, FORMATS[extname(file)]?.(stack.name, plan, report) ?? '');
   addSummary(planMarkdown(stack.name, plan, report));
   const text = planText(plan, { ...report, differences: notShownYet(report.differences ?? []) });
@@ -64,11 +65,11 @@ export async function planCommand(
 /** What `plan` shows. @throws CommandError for a node that is unknown, or that no rollout would change. */
 export async function readWholePlan(
   stack: Stack,
-  options: Partial<ReturnType<typeof withPlanOptions>> = {},
+  options: Partial<ReturnType<typeof withPlanOptions>> & EarlyOptions = {},
 ): Promise<{ plan: FullPlan; report: PreflightReport; cluster: RolloutContext }> {
   const view = new StackView(stack);
   await refuseWrongNodes(view, options);
-  const { previewed, cluster } = await previewAsRoll(view, options.replace);
+  const { previewed, cluster } = await previewAsRoll(view, options);
   const plan = await planAsRoll(stack, previewed, cluster, options);
   refuseCurrent(plan, options.nodes);
   plan.components = await plannedComponents(stack, { ...plan, nodes: plan.pending }, cluster);

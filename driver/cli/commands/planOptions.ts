@@ -1,5 +1,10 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { PlanOptions } from '../../../config/planner/planner';
+import { say } from '../../../tools/print';
+import type { EarlyOptions } from '../../plan/earlyBlockers';
+import type { RunSession } from '../../run/session';
+import { secrets } from '../../run/secretFilter';
+import { blockerLines } from '../../show/findings';
 import { ownNode } from '../../rollout/guards/ownNode';
 import { overrideSettings, settingsFrom } from '../../stack/settings';
 
@@ -18,4 +23,18 @@ export function withPlanOptions<Flags extends PlanFlags>(stack: Stack, flags: Fl
   if (flags.set) overrideSettings(stack, settingsFrom(flags.set));
   // In a pod, the environment has the name of its node.
   return { ...flags, ownNode: flags.onNode ?? ownNode(), ...(flags.replace && { nodes: flags.replace }) };
+}
+
+/** Only at a terminal, where someone waits for the plan. A log would only have these blockers twice. */
+export function showingEarlyBlockers(
+  { json }: { json?: boolean },
+  aside: RunSession['aside'] = (act) => act(),
+): EarlyOptions {
+  if (!process.stdout.isTTY || json === true) return {};
+  return {
+    onEarlyBlockers: (blockers) => {
+      const lines = blockerLines("Pulumi's preview is still running. So far, the rollout", secrets.clean(blockers));
+      void aside(() => Promise.resolve(say(`${lines.join('\n')}\n\n`)));
+    },
+  };
 }

@@ -18,7 +18,7 @@ import { showValues } from '../showValues';
 import { UnattendedRun, withAlarm } from '../../features/automation/unattended';
 import { areStoredSettings, oldScheduleText } from '@prox-ops/operations/migrations/argo';
 import { CLUSTER_VARIABLE } from '../../../config/automation/rolloutWorkflow';
-import { withPlanOptions, type PlanFlags } from './planOptions';
+import { showingEarlyBlockers, withPlanOptions, type PlanFlags } from './planOptions';
 import { planText, namesByVerb, namesOf } from '../../show/planView';
 import { projectFrom, type RunOptions } from './options';
 import { EMPTY_REPORT, type NodeQuestion, type RollOptions } from '../../rollout/common/update';
@@ -83,6 +83,7 @@ async function rollNow({ project, given, previewed, unattended }: Request): Prom
       roll({
         ...planned,
         ...session,
+        ...showingEarlyBlockers(options, session.aside),
         stack,
         previewed,
         failedReleases,

@@ -2,6 +2,7 @@ import { blocks } from '@prox-ops/operations/diagnosis/gates';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { PlanOptions } from '../../../config/planner/planner';
 import { heldNodes } from '../../../config/releases/held';
+import { type EarlyOptions, findEarlyBlockers } from '../../plan/earlyBlockers';
 import { preflightRequest } from '../../plan/preflightRequest';
 import { readPlan, type FullPlan } from '../../plan/readPlan';
 import { stillRequested, unfinishedOfBatch } from '../methods/nodesInProgress';
@@ -21,13 +22,13 @@ type Preview = (replace: string[], acceptUsedIds: boolean) => Promise<RollPlan>;
  */
 export async function previewAsRoll(
   view: StackView<Stack>,
-  replace: string[] = [],
-  runId?: string,
+  options: EarlyOptions & { runId?: string } = {},
   preview: Preview = (forced, acceptUsedIds) => planRoll(view, { acceptUsedIds }, [], forced),
 ): Promise<{ previewed: RollPlan; cluster: RolloutContext; requested: string[] }> {
+  const { replace = [], runId } = options;
   const early = wasInterrupted(view).then((isSo) => (isSo ? undefined : preview(replace, false)));
   const reading = readRolloutContext(view);
-  await Promise.allSettled([early, reading]);
+  await Promise.allSettled([early, reading, showEarlyBlockers(view.stack, reading, early, options)]);
   const cluster = await reading.catch(async (error: unknown) => {
     // The error of a preview names a mistake in the stack file better.
     await early;
@@ -37,6 +38,19 @@ export async function previewAsRoll(
   const acceptUsedIds = cluster.interruptedVms.length > 0;
   const usable = requested.length === 0 && !acceptUsedIds ? await early : undefined;
   return { previewed: usable ?? (await preview([...replace, ...requested], acceptUsedIds)), cluster, requested };
+}
+
+/** A preview takes many seconds, in which the user can already read what to fix. */
+async function showEarlyBlockers(
+  stack: Stack,
+  reading: Promise<RolloutContext>,
+  previewing: Promise<unknown>,
+  options: EarlyOptions,
+): Promise<void> {
+  if (!options.onEarlyBlockers) return;
+  const finding = reading.then((cluster) => findEarlyBlockers(stack, cluster, options));
+  const blockers = await Promise.race([previewing.then(() => []), finding]);
+  if (blockers.length > 0) options.onEarlyBlockers(blockers);
 }
 
 async function wasInterrupted(view: StackView<Stack>): Promise<boolean> {

@@ -162,7 +162,7 @@ function proposalOf({ options, inProgress }: Pass, plan: FullPlan, report: Prefl
 }
 
 async function runPlan(
-  { options, context, digest }: Pass,
+  { options, context, digest, inProgress }: Pass,
   plan: FullPlan,
   urgent: ResourceChange[],
   deadline: Deadline,
@@ -177,7 +177,7 @@ async function runPlan(
   const continuation = new Continuation(selection, namesOf(plan.nodes), config);
   try {
     await configureFirst(options, urgent);
-    return await rollOut(run, config, { plan, nodes: plan.nodes, continuation, deadline });
+    return await rollOut(run, config, { plan, nodes: plan.nodes, continuation, deadline, inProgress });
   } finally {
     continuation.end();
   }

@@ -27,11 +27,13 @@ export interface NodeRollout {
   deadline: Deadline;
   continuation: Continuation;
   status: RolloutStatus;
+  /** The first call creates the new release's templates and images on every host. @returns the end of the run if that fails. */
+  templates: () => Promise<Result | undefined>;
 }
 
 /** What `roll` adds to the loop: batches, pauses, time limits, and the checks of a script. */
 export function rollNodes(rollout: NodeRollout): Promise<Result | undefined> {
-  const { options, plan, nodes, status, deadline, continuation } = rollout;
+  const { options, plan, nodes, status, deadline, continuation, templates } = rollout;
   const unchecked: PlannedNode[] = [];
   return changeInOrder(options, {
     again: 'roll',
@@ -41,9 +43,15 @@ export function rollNodes(rollout: NodeRollout): Promise<Result | undefined> {
     change: async (batch, index) => {
       await status.rolling(`${listOf(batch)}, ${index + 1} of ${nodes.length}`);
       await status.flux.suspendAgain();
-      await deadline.measure(batch, () => changeBatch(options, batch, [index, nodes.length], options.parallel));
+      // Not earlier: a script's callback may run a command that needs the lock of the state.
+      const otherUpdate = Promise.allSettled([templates()]);
+      const run = { ...options, otherUpdate, nextNode: batch.length > 1 ? undefined : nodes[index + 1]?.name };
+      const change = (): Promise<unknown> => changeBatch(run, batch, [index, nodes.length], options.parallel);
+      await deadline.measure(batch, change).finally(() => otherUpdate);
     },
     afterBatch: async (batch, left) => {
+      const failure = await templates();
+      if (failure) return failure;
       const isBack = (name: string): boolean => nodes.some((node) => node.name === name && !left.includes(node));
       options.goneNodes = plan.goneNodes?.filter((name) => !isBack(name));
       unchecked.push(...batch);

@@ -1,3 +1,4 @@
+import { once } from 'es-toolkit/function/once';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { readUnreadyText } from '@prox-ops/operations/workloads/unready';
 import { counted, named } from '@prox-ops/operations/runtime/words';
@@ -16,12 +17,13 @@ import { isLeaseHeldByAnotherRun } from '../common/lease';
 import { resumeNodesInProgress } from '../methods/nodesInProgress';
 import { updateRecorded } from '../methods/recordInState';
 import { outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
-import { prepareFor } from '../common/prepare';
+import { needsNoPreparation, prepareFor } from '../common/prepare';
 import { RolloutStatus } from '../cluster/rolloutStatus';
 import { hasOutdatedComponents, updateComponents } from '../cluster/talosManifests';
 import { applyUpdate, type RollOptions } from '../common/update';
 import { refuseOtherProgram } from '../guards/otherProgram';
 import { prepareSkip, type SkipUpdate } from '../common/lastUpdate';
+import { toContinue } from './loop';
 import { type NodeRollout, paused, rollNodes } from './rollNodes';
 import { recordOf } from '../../run/record';
 import { heldNodes } from '../../../config/releases/held';
@@ -32,6 +34,8 @@ import { heldLines } from '../../plan/heldNodes';
 interface Rollout extends NodeRollout {
   kubernetes: Kubernetes;
   skipUpdate: SkipUpdate;
+  /** The nodes that earlier runs have left out of service. */
+  inProgress: string[];
 }
 
 /** The stages that follow the confirmation. The first one that returns a result ends the run. */
@@ -41,7 +45,7 @@ const STAGES = [prepare, resumeNodes, rollNodes, finishRecorded, applyRemainingC
 export async function rollOut(
   options: RollOptions,
   config: StackConfig,
-  confirmed: Pick<Rollout, 'plan' | 'nodes' | 'deadline' | 'continuation'>,
+  confirmed: Pick<Rollout, 'plan' | 'nodes' | 'deadline' | 'continuation' | 'inProgress'>,
 ): Promise<Result> {
   const skipUpdate = await prepareSkip(options, confirmed.plan.changes);
   const kubernetes = await connectKubernetes(options.stack, config);
@@ -54,7 +58,10 @@ export async function rollOut(
     beforeUpdate: () => status.flux.suspendAgain(),
     awaitingUpdate: new Map(),
   };
-  const rollout = { ...confirmed, options: run, kubernetes, status, skipUpdate };
+  const templates = once(() =>
+    preparing(rollout, () => prepareFor(run, { prepare: confirmed.plan.prepare, nodes: [] }, 'roll')),
+  );
+  const rollout: Rollout = { ...confirmed, options: run, kubernetes, status, skipUpdate, templates };
   let result: Result | undefined;
   try {
     for (const stage of STAGES) result ??= await stage(rollout);
@@ -82,14 +89,25 @@ function done({ options, plan: { downNodes = [] } }: Rollout): Result {
   return { outcome: 'done', exitCode: ExitCode.ok, ...(left.length > 0 && { message }) };
 }
 
-/** Creates the new release's templates and images on every host, before the first node is drained. */
-async function prepare({ options, plan, nodes, continuation }: Rollout): Promise<Result | undefined> {
-  try {
-    await prepareFor(options, { prepare: plan.prepare, nodes }, 'roll');
+/** Does what the first node needs. If that is not the templates, `rollNodes` creates them during its change. */
+async function prepare(rollout: Rollout): Promise<Result | undefined> {
+  const { options, plan, nodes, inProgress } = rollout;
+  const failure = needsNoPreparation(plan, inProgress) ? undefined : await rollout.templates();
+  const prepareNodes = async (): Promise<void> => {
+    await prepareFor(options, { prepare: [], nodes }, 'roll');
     await pullKubernetesImages(options, nodes);
+  };
+  return failure ?? preparing(rollout, prepareNodes);
+}
+
+async function preparing({ options, continuation }: Rollout, act: () => Promise<void>): Promise<Result | undefined> {
+  try {
+    await act();
     return undefined;
   } catch (error) {
-    if (!(error instanceof CommandError) || options.signal.aborted) throw error;
+    if (!(error instanceof CommandError)) throw error;
+    if (options.signal.aborted)
+      return stopped(ExitCode.interrupted, `The run stopped before the next node. ${toContinue(options, 'roll')}`);
     const what = error instanceof UpdateError ? 'The templates and images could not be prepared.\n' : '';
     return stopped(
       ExitCode.blocked,

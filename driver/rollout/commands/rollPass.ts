@@ -64,7 +64,7 @@ export async function readPass(options: Request): Promise<Pass> {
     previewed,
     cluster: context,
     requested,
-  } = await previewAsRoll(view, replace, options.runId, async (forced, acceptUsedIds) =>
+  } = await previewAsRoll(view, options, async (forced, acceptUsedIds) =>
     isKnown && isDeepStrictEqual(forced, known.replace ?? [])
       ? known.plan
       : planRoll(view, { ...contextOf(options), acceptUsedIds }, policyPacks, forced),

@@ -3,6 +3,7 @@ import { ended } from '@prox-ops/operations/runtime/words';
 import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import { swapAndStart } from '@prox-ops/operations/vm/ownSystemDisk';
 import { isOnlyDeleted, type RollPlan } from '../../plan/rollPlan';
+import type { ResourceChange } from '../../engine/pulumi/changes';
 import { recordVms } from '../../engine/repairs/repairs';
 import { GUARD_TYPE, IMAGE_TYPE, SCHEMATIC_TYPE, VM_TYPE, readState } from '../../engine/state/state';
 import { applyUpdate, type NodeUpdateOptions } from './update';
@@ -45,6 +46,18 @@ export function templatesOf({ prepare }: Pick<RollPlan, 'prepare'>): Pick<RollPl
     prepare: prepare.filter(({ type }) => [SCHEMATIC_TYPE, IMAGE_TYPE, VM_TYPE, GUARD_TYPE].includes(type)),
     nodes: [],
   };
+}
+
+/**
+ * Whether the first node can be changed while the plan's preparation runs. An upgrade in place and its way back use no template,
+ * but they need a new schematic. @param inProgress any other node among them may need a template to return to service.
+ */
+export function needsNoPreparation(
+  { prepare, nodes: [first] }: Pick<RollPlan, 'prepare' | 'nodes'>,
+  inProgress: string[],
+): boolean {
+  const isOfTemplate = ({ type }: ResourceChange): boolean => [IMAGE_TYPE, VM_TYPE, GUARD_TYPE].includes(type);
+  return first?.action === 'upgrade' && prepare.every(isOfTemplate) && inProgress.every((name) => name === first.name);
 }
 
 interface VmInputs {

@@ -17,6 +17,7 @@ import { targetedUpdate } from '../../engine/pulumi/targets';
 import { removedNodes } from '../../plan/renamedNodes';
 import { stackConfig } from '../../stack/stackFile';
 import { OWN_PACK } from '../../engine/policyPacks/policyPacks';
+import type { EarlyOptions } from '../../plan/earlyBlockers';
 import { planPorts } from '../../plan/ports';
 import type { PreflightReport } from '../../plan/preflightReport';
 import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
@@ -61,6 +62,10 @@ export interface NodeUpdateOptions extends Consents {
   copied?: readonly string[];
   /** Seconds that a changed node is watched once it is healthy. */
   watch?: number;
+  /** The node that the run changes next. Its test pods are started during this change. */
+  nextNode?: string | undefined;
+  /** Settles when the update that runs during this change has ended. That update holds the lock of the state. */
+  otherUpdate?: Promise<unknown>;
   /**
    * Collects the nodes that were recorded without the engine, by name. Undefined: no update follows for them.
    * `isComplete`: the machine and the state have the very configuration that an update would send.
@@ -73,11 +78,9 @@ export interface NodeUpdateOptions extends Consents {
 /** @returns why the run must stop, as a clause that can follow "because". */
 export type NodeQuestion = (node: PlannedNode, position: { index: number; of: number }) => Promise<string | undefined>;
 
-export interface RollOptions extends NodeUpdateOptions, PlanOptions {
+export interface RollOptions extends NodeUpdateOptions, PlanOptions, EarlyOptions {
   /** A preview that was just made, the `updateDigest` of what it has read, and the nodes that it was asked to replace. */
   previewed?: { plan: RollPlan; digest: string; replace?: string[] | undefined } | undefined;
-  /** Replace these nodes even if they are up to date. */
-  replace?: string[];
   /** Flux Kustomizations to suspend, instead of those in the stack file. */
   suspendFlux?: string[];
   /** Replace up to this many workers at the same time. Default: 1. */

@@ -34,6 +34,7 @@ export async function recordInState(
   const { name, urns, keepsRelease, newTemplate } = node;
   const report = (message: string): void => options.log.progress(message, name);
   const policyPacks = policyPacksFor(options, [node]);
+  await options.otherUpdate;
   report(`runs ${what}: recording that in the state`);
   try {
     if (newTemplate && !keepsRelease) await recordUpgrade(options.stack, name, planned.templateVmId, { report });
@@ -80,6 +81,7 @@ export function withRecord(
   const report = (message: string): void => log.progress(message, node.name);
   let isStateEdited = false;
   const editState = async (requireLease: () => Promise<unknown>): Promise<void> => {
+    await options.otherUpdate;
     const view = new StackView(stack);
     const machine = await readMachine(view);
     if (!machine) return;

@@ -233,6 +233,7 @@ export class Replacement extends Restorable {
         nodes: Object.fromEntries(nodes.map((node) => [node.name, inRun(node)])),
         ...(options.batch && { wholeBatch: true }),
         ...(options.watch && { watch: options.watch }),
+        ...(options.nextNode !== undefined && { nextNode: options.nextNode }),
       },
       onEvent: (event) => {
         const urn = operationOf(event)?.urn;

@@ -63,14 +63,17 @@ export function procedureRun(
   };
 }
 
-type StepRun = Pick<NodeUpdateOptions, 'runId' | 'log' | 'batch' | 'watch' | 'permissions' | 'goneNodes'> & {
+type StepRun = Pick<
+  NodeUpdateOptions,
+  'runId' | 'log' | 'batch' | 'watch' | 'nextNode' | 'permissions' | 'goneNodes'
+> & {
   stack: object;
   signal?: AbortSignal;
 };
 
 /** For lifecycle steps that the driver runs itself. */
 export function stepOptions(
-  { stack, runId, signal, batch, log, watch, permissions, goneNodes }: StepRun,
+  { stack, runId, signal, batch, log, watch, nextNode, permissions, goneNodes }: StepRun,
   node: string,
   tracker = new PhaseTracker(node, log),
 ): InPlaceOptions {
@@ -82,7 +85,16 @@ export function stepOptions(
       ? { ...deps, env: { ...deps.env, ...runEnvironment({ ...runContext(deps.env), goneNodes }) } }
       : deps,
     watch,
-    ctx: { runId, clock, permission, report, reportDetail: report, ...(signal && { signal }), ...(batch && { batch }) },
+    ctx: {
+      runId,
+      clock,
+      permission,
+      nextNode,
+      report,
+      reportDetail: report,
+      ...(signal && { signal }),
+      ...(batch && { batch }),
+    },
     onPhase: (phase, state) => tracker.note({ phase, state }),
   };
 }

@@ -4,8 +4,7 @@ import { fenced } from '../lease/rolloutLease.js';
 import type { ClusterAccess } from '../runtime/contract/contract.js';
 import { ownNodes } from '../step/ownCluster.js';
 import type { Step } from '../step/step.js';
-import type { Resolver } from './probe/manifest.js';
-import { NetworkProbe } from './probe/networkProbe.js';
+import { NetworkProbe, type ProbeOptions } from './probe/networkProbe.js';
 import type { Writer } from './retries.js';
 
 export const networkCheck: Check = {
@@ -19,10 +18,10 @@ export const networkCheck: Check = {
   },
 };
 
-/** Probes the network from the node that has just joined, while its lease is held. */
-export function probeDuringJoin(step: Step, pullsImage = false, resolver?: Resolver): NetworkProbe {
+/** Probes the network while the step holds its lease. By default, the pod runs on the step's node. */
+export function probeInStep(step: Step, options: Omit<ProbeOptions, 'write' | 'signal'>): NetworkProbe {
   const write: Writer = (act) => fenced(step, act);
-  return new NetworkProbe({ node: step.node.name, write, signal: step.ctx.signal, pullsImage, resolver });
+  return new NetworkProbe({ node: step.node.name, write, signal: step.ctx.signal, ...options });
 }
 
 /**

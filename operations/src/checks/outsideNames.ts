@@ -5,43 +5,53 @@ import { recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { readNode } from '../node/cordon.js';
 import type { Step } from '../step/step.js';
 import { isAcceptedMissing, subjectOn } from '../workloads/accepted.js';
-import { probeDuringJoin } from './network.js';
+import { probeInStep } from './network.js';
 import type { Resolver } from './probe/manifest.js';
+import type { ProbeOptions } from './probe/networkProbe.js';
 import { dnsPods } from './probe/place.js';
 import { checkContextOf } from './runner.js';
 
 type FailedCheck = Extract<CheckResult, { outcome: 'fail' }>;
 
-const PATHS: NamePath[] = ['cluster', 'node'];
+export const NAME_PATHS: NamePath[] = ['cluster', 'node'];
 /** The only port that a pod's resolver can ask. */
 const DNS_PORT = 53;
 
 /** Keeps `workingNamePaths` in the lease. The first record stays, because a resumed run would record the damage. */
 export async function recordNamePaths(step: Step): Promise<void> {
-  if (!isWanted(step) || (await requireLease(step)).progress.namePaths) return;
+  if (!testsNames(step) || (await requireLease(step)).progress.namePaths) return;
   await recordProgress(step, { namePaths: await workingNamePaths(step) });
 }
 
 /** The paths on which pods of the node get an answer for an outside name now. An air-gapped cluster has none. */
 export async function workingNamePaths(step: Step): Promise<NamePath[]> {
-  const node = isWanted(step) ? await readNode(step) : undefined;
+  const node = testsNames(step) ? await readNode(step) : undefined;
   if (!node || !holds(node, 'Ready')) return [];
   const context = checkContextOf(step);
-  const lookups = new Lookups(step);
-  const ask = (): Promise<FailedCheck[][]> => Promise.all(PATHS.map((path) => lookups.failures(context, path)));
+  const lookups = new Lookups(step, beforeChange(step));
+  const ask = (): Promise<FailedCheck[][]> => Promise.all(NAME_PATHS.map((path) => lookups.failures(context, path)));
   let failures = await ask();
   // The first pull of the image may take all of a probe's time.
   if (failures.flat().some(hasNotRun)) failures = await ask();
   const unknown = failures.flat().find(hasNotRun);
   if (unknown) step.report(`The health checks may not notice if pods lose outside names. ${unknown.message}`);
-  return PATHS.filter((_, index) => failures[index]?.length === 0);
+  return NAME_PATHS.filter((_, index) => failures[index]?.length === 0);
+}
+
+/** The occasion of the probes that `workingNamePaths` takes over. */
+export function beforeChange({ ctx }: Step): string {
+  return `${ctx.runId} before`;
 }
 
 /** The network probe after a change. Pods must also resolve outside names on each path that worked before it. */
-export function probeAfterChange(step: Step, paths: readonly NamePath[] = [], pullsImage = false): WritingProbe {
-  const network = probeDuringJoin(step, pullsImage);
-  if (!isWanted(step)) return network;
-  let lookups = new Lookups(step);
+export function probeAfterChange(
+  step: Step,
+  paths: readonly NamePath[] = [],
+  options: Pick<ProbeOptions, 'pullsImage' | 'occasion'> = {},
+): WritingProbe {
+  const network = probeInStep(step, options);
+  if (!testsNames(step)) return network;
+  let lookups = new Lookups(step, options.occasion);
   return {
     forget: (): void => {
       network.forget();
@@ -61,7 +71,7 @@ export function probeAfterChange(step: Step, paths: readonly NamePath[] = [], pu
       const lost = failures.flat().flatMap(({ problems = [] }) => problems);
       if (lost.length === 0) return result.outcome === 'fail' ? result : first;
       const others = result.outcome === 'fail' ? (result.problems ?? []) : [];
-      const blamed = lost.map((one) => ({ ...one, ...blame, acceptedAs: subjectOf(step) }));
+      const blamed = lost.map((one) => ({ ...one, ...blame, acceptedAs: subjectOf(step.node.name) }));
       return verdict([...others, ...blamed], first.expected, '');
     },
   };
@@ -71,7 +81,10 @@ export function probeAfterChange(step: Step, paths: readonly NamePath[] = [], pu
 class Lookups {
   private readonly probes = new Map<string, WritingProbe>();
 
-  constructor(private readonly step: Step) {}
+  constructor(
+    private readonly step: Step,
+    private readonly occasion?: string,
+  ) {}
 
   async failures(ctx: CheckContext, path: NamePath): Promise<FailedCheck[]> {
     // A DNS pod keeps the name servers that it started with. Behind the Service, the other pods would hide that.
@@ -83,7 +96,7 @@ class Lookups {
 
   private probeOf(resolver: Resolver): WritingProbe {
     const key = JSON.stringify(resolver);
-    const probe = this.probes.get(key) ?? probeDuringJoin(this.step, false, resolver);
+    const probe = this.probes.get(key) ?? probeInStep(this.step, { resolver, occasion: this.occasion });
     this.probes.set(key, probe);
     return probe;
   }
@@ -93,10 +106,11 @@ function hasNotRun(result: CheckResult): boolean {
   return result.outcome === 'fail' && result.problems === undefined;
 }
 
-function isWanted(step: Step): boolean {
-  return step.settings.probeImage !== undefined && !isAcceptedMissing(subjectOf(step), step.settings);
+/** Whether outside names are tested on this node. */
+export function testsNames(step: Step, node = step.node.name): boolean {
+  return step.settings.probeImage !== undefined && !isAcceptedMissing(subjectOf(node), step.settings);
 }
 
-function subjectOf({ node }: Step): string {
-  return subjectOn(node.name, 'outside-names');
+function subjectOf(node: string): string {
+  return subjectOn(node, 'outside-names');
 }

@@ -25,6 +25,7 @@ import { readStepCustody, restoreDataDisk, saveDataDisk, waitForData } from '../
 import { ownChecksAfter } from '../checks/own/steps.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { renewDisks, reportRememberedDisks } from '../storageSteps/longhornDisks.js';
+import { afterBoot } from '../checks/earlyProbes.js';
 import { probeAfterChange } from '../checks/outsideNames.js';
 import { checkBeforeDrain } from './checkBeforeDrain.js';
 import { forgetRemembered, type RecordOfGoneMachine } from './forgetOrphan.js';
@@ -378,7 +379,7 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   await restoreSettings(step);
   const { settings, ctx } = step;
   const { before: baseline, namePaths } = (await ownRecord(step)) ?? {};
-  const probe = probeAfterChange(step, namePaths);
+  const probe = probeAfterChange(step, namePaths, { occasion: await afterBoot(step) });
   const away = await absentNodes(step);
   const context = { ...checkContextOf(step), probe, away, excused: await excusedNodes(step) };
   const checks = afterChange(CHECKS, await expectedBack(step));

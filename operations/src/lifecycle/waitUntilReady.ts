@@ -1,3 +1,4 @@
+import { startProbes } from '../checks/earlyProbes.js';
 import { holds, type Node } from '../clients/kubernetesObjects.js';
 import { KubernetesUnreachable } from '../clients/kubernetes.js';
 import { isUuidOf } from '../clients/ownMachine.js';
@@ -50,8 +51,10 @@ export async function joinReady(step: Step, isReturning: boolean): Promise<Recor
   try {
     const found = await awaitMachine(step, isReturning);
     await reportMissingVolumes(step);
+    if (!isReturning) return found;
     // It is still cordoned. After the uncordon, a pod would start without the interface of a plugin like Multus.
-    if (isReturning) await waitForNetworkPlugins(step);
+    await waitForNetworkPlugins(step);
+    await startProbes(step);
     return found;
   } catch (error) {
     // If another machine has taken the node's address, the release is not to blame.

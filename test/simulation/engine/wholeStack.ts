@@ -142,7 +142,8 @@ export class WholeStack {
     const before = inOrder(model.entries);
     if (targets) refuseTargets(before, goals, targets);
     try {
-      for (const chain of this.chains) await model.update(targets ? targeted(model, chain, targets) : chain);
+      for (const chain of this.chains.map((goals) => goals.map((goal) => this.slowly(goal))))
+        await model.update(targets ? targeted(model, chain, targets) : chain);
       if (this.resources?.readVolumes(model.entries) === true) this.described = undefined;
       await updateNodes();
       for (const old of deletions(before, inOrder(model.entries), goals, targets))
@@ -151,6 +152,16 @@ export class WholeStack {
     } finally {
       model.entries = inOrder(model.entries);
     }
+  }
+
+  private slowly(goal: Goal): Goal {
+    if (!goal.inputs['template']) return goal;
+    const create: Provider['create'] = async (...args) => {
+      await this.site.world.buildTemplate();
+      await this.process.awake();
+      return goal.provider.create(...args);
+    };
+    return { ...goal, provider: { ...goal.provider, create } };
   }
 
   /** Creates what is in the lab's Proxmox. @param ownsDisks see `RollRequest`. @returns the state after a first build. */

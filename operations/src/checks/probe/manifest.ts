@@ -4,6 +4,8 @@ import type { Peer } from './place.js';
 /** Label of the probe's Job and pod. It finds leftovers, and distinguishes the pod from workloads. */
 export const PROBE_LABEL = 'prox-ops.io/probe';
 export const NETWORK_PROBE = 'network';
+/** Label of a Job that was started ahead of its check. The check finds it by that, also in another process. */
+export const EARLY_LABEL = 'prox-ops.io/early-probe';
 
 /** The containers of the probe's pod, one for each connection that is tested. They run in parallel. */
 export type ProbePart = 'cluster-dns' | 'service-network' | 'pod-network' | 'outside-name';
@@ -20,6 +22,8 @@ const API_ADDRESS = '[$(KUBERNETES_SERVICE_HOST)]:$(KUBERNETES_SERVICE_PORT)';
 const USER = 65534;
 /** Seconds after which Kubernetes deletes a finished probe, if the run that created it was killed. */
 const KEPT = 60;
+/** Seconds for which the answer of an early probe counts. Then Kubernetes deletes it, and its check starts another one. */
+export const EARLY_KEPT = 300;
 /** Seconds after its timeout until Kubernetes stops a probe, if the run that created it was killed. */
 const GRACE = 5;
 
@@ -46,18 +50,21 @@ export function isProbe({ metadata }: { metadata: Metadata }): boolean {
   return metadata.labels?.[PROBE_LABEL] !== undefined;
 }
 
-/** A Job with one pod on the node, even if the node is cordoned or tainted. The pod has no permissions. */
-export function probeJob(spec: ProbeSpec): object {
+/**
+ * A Job with one pod on the node, even if the node is cordoned or tainted. The pod has no permissions.
+ * @param early the value of `EARLY_LABEL`.
+ */
+export function probeJob(spec: ProbeSpec, early?: string): object {
   const { name, namespace, seconds } = spec;
   const labels = { [PROBE_LABEL]: NETWORK_PROBE, 'app.kubernetes.io/managed-by': 'prox-ops' };
   return {
     apiVersion: 'batch/v1',
     kind: 'Job',
-    metadata: { name, namespace, labels },
+    metadata: { name, namespace, labels: { ...labels, ...(early && { [EARLY_LABEL]: early }) } },
     spec: {
       backoffLimit: 0,
       activeDeadlineSeconds: seconds + GRACE,
-      ttlSecondsAfterFinished: KEPT,
+      ttlSecondsAfterFinished: early ? EARLY_KEPT : KEPT,
       template: { metadata: { labels }, spec: podOf(spec) },
     },
   };

@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { KubernetesError } from '../../clients/kubernetes.js';
 import type { Event, Pod } from '../../clients/kubernetesObjects.js';
 import { messageOf } from '../../runtime/errors.js';
@@ -13,18 +13,29 @@ import {
   type WritingProbe,
   symptom,
 } from '../../cluster/check.js';
-import { NETWORK_PROBE, PROBE_LABEL, probeJob, type ProbeJob, type ProbeSpec, type Resolver } from './manifest.js';
+import {
+  EARLY_KEPT,
+  EARLY_LABEL,
+  NETWORK_PROBE,
+  PROBE_LABEL,
+  probeJob,
+  type ProbeJob,
+  type ProbeSpec,
+  type Resolver,
+} from './manifest.js';
 import { outcomeOf, type ProbeOutcome } from './outcome.js';
 import { nodeInService, peerOf } from './place.js';
 import { ended } from '../../runtime/words.js';
 import type { Writer } from '../retries.js';
 
-interface ProbeOptions extends Pick<ProbeSpec, 'pullsImage' | 'resolver'> {
+export interface ProbeOptions extends Pick<ProbeSpec, 'pullsImage' | 'resolver'> {
   /** The node that it runs on; absent: a worker that is in service. */
   node?: string | undefined;
   /** Every write to the cluster goes through here. */
   write: Writer;
   signal: AbortSignal;
+  /** What the answer is for. The first look takes over the Job that `start` has created for the same occasion. */
+  occasion?: string | undefined;
 }
 
 type Jobs = `/apis/batch/v1/namespaces/${string}/jobs`;
@@ -43,7 +54,15 @@ export class NetworkProbe implements WritingProbe {
   private passed: CheckResult | undefined;
   private running: Promise<CheckResult> | undefined;
 
+  private hasRun = false;
+
   constructor(private readonly options: ProbeOptions) {}
+
+  /** Creates the Job, and does not wait for it. A pod needs seconds to start, in which the run does other work. */
+  async start(ctx: CheckContext): Promise<void> {
+    const spec = await this.specOf(ctx);
+    if (!('outcome' in spec)) await new OneProbe(ctx, this.options, spec).create(this.labelOf(spec));
+  }
 
   forget(): void {
     this.passed = undefined;
@@ -60,7 +79,30 @@ export class NetworkProbe implements WritingProbe {
   }
 
   private async run(ctx: CheckContext): Promise<CheckResult> {
-    const { settings, session } = ctx;
+    const spec = await this.specOf(ctx);
+    if ('outcome' in spec) return spec;
+    const name = await this.earlyJob(ctx, spec);
+    const early = name === undefined ? undefined : await new OneProbe(ctx, this.options, { ...spec, name }).finish();
+    // It ran while a node was still out of service, so its failure says nothing about the cluster as it is now.
+    return early?.outcome === 'pass' ? early : new OneProbe(ctx, this.options, spec).run();
+  }
+
+  private async earlyJob({ session }: CheckContext, spec: ProbeSpec): Promise<string | undefined> {
+    if (this.options.occasion === undefined || this.hasRun) return undefined;
+    this.hasRun = true;
+    const query = { labelSelector: `${EARLY_LABEL}=${this.labelOf(spec)}` };
+    const [job] = (await session.kubernetes.list<ProbeJob>(jobsOf(spec), query)) ?? [];
+    return job?.metadata.name;
+  }
+
+  /** The same only for Jobs that ask the same question on the same occasion. */
+  private labelOf(spec: ProbeSpec): string {
+    const question = JSON.stringify([this.options.occasion, { ...spec, name: '' }]);
+    return createHash('sha256').update(question).digest('hex').slice(0, 32);
+  }
+
+  /** @returns the result instead, if no Job can run. */
+  private async specOf({ settings, session }: CheckContext): Promise<ProbeSpec | CheckResult> {
     const image = settings.probeImage;
     if (image === undefined) return skipped('disabled (rollout.networkProbe)');
     const node = this.options.node ?? (await nodeInService(session.kubernetes));
@@ -72,8 +114,7 @@ export class NetworkProbe implements WritingProbe {
     const peer = resolver ? undefined : await peerOf(session.kubernetes, node);
     const seconds = Math.max(1, Math.floor(settings.healthCheckTimeout * SHARE));
     const name = `prox-ops-probe-${randomBytes(5).toString('hex')}`;
-    const spec = { name, namespace: settings.leaseNamespace, node, image, seconds, pullsImage, peer, resolver };
-    return new OneProbe(ctx, this.options, spec).run();
+    return { name, namespace: settings.leaseNamespace, node, image, seconds, pullsImage, peer, resolver };
   }
 }
 
@@ -88,14 +129,18 @@ class OneProbe {
     private readonly options: ProbeOptions,
     private readonly spec: ProbeSpec,
   ) {
-    this.jobs = `/apis/batch/v1/namespaces/${spec.namespace}/jobs`;
+    this.jobs = jobsOf(spec);
     this.ofPod = { labelSelector: `batch.kubernetes.io/job-name=${spec.name}` };
     this.ofJob = { fieldSelector: `involvedObject.name=${spec.name}` };
   }
 
   async run(): Promise<CheckResult> {
     const refused = await this.create();
-    if (refused !== undefined) return this.failed(`its Job could not be created: ${refused}`);
+    return refused === undefined ? this.finish() : this.failed(`its Job could not be created: ${refused}`);
+  }
+
+  /** Waits for the result of the Job, and deletes it. */
+  async finish(): Promise<CheckResult> {
     let outcome: ProbeOutcome;
     let left: string[];
     try {
@@ -107,10 +152,10 @@ class OneProbe {
   }
 
   /** @returns the reason if the API refuses the Job. */
-  private async create(): Promise<string | undefined> {
+  async create(early?: string): Promise<string | undefined> {
     const { kubernetes } = this.ctx.session;
     try {
-      await this.options.write(() => kubernetes.create(this.jobs, probeJob(this.spec)));
+      await this.options.write(() => kubernetes.create(this.jobs, probeJob(this.spec, early)));
       return undefined;
     } catch (error) {
       if (!(error instanceof KubernetesError)) throw error;
@@ -196,6 +241,10 @@ class OneProbe {
   }
 }
 
+function jobsOf({ namespace }: ProbeSpec): Jobs {
+  return `/apis/batch/v1/namespaces/${namespace}/jobs`;
+}
+
 function unresolved(node: string, resolver: Resolver, why: string): CheckResult {
   const subjects = { cluster: `Pods on ${node}`, node: `A new CoreDNS pod on ${node}` };
   const who = typeof resolver === 'object' ? `The DNS pod ${resolver.address} on ${node}` : subjects[resolver];
@@ -203,8 +252,9 @@ function unresolved(node: string, resolver: Resolver, why: string): CheckResult 
   return verdict([symptom(text, { object: `${node} outside names` })], 'an answer for a name outside the cluster', '');
 }
 
-/** Whether a Job is older than its timeout, by the API server's clock. Then the run that created it was killed. */
+/** Whether no run can still wait for a Job, by the API server's clock. Then the run that created it was killed. */
 function isLeft({ metadata, spec }: ProbeJob, own: ProbeJob): boolean {
   const age = Date.parse(own.metadata.creationTimestamp ?? '') - Date.parse(metadata.creationTimestamp ?? '');
-  return age > (spec?.activeDeadlineSeconds ?? 0) * 1000;
+  const kept = metadata.labels?.[EARLY_LABEL] === undefined ? 0 : EARLY_KEPT;
+  return age > ((spec?.activeDeadlineSeconds ?? 0) + kept) * 1000;
 }

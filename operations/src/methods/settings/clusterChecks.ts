@@ -77,7 +77,7 @@ export class ClusterChecks {
 }
 
 function contextOf(step: Step, pullsImage: boolean, namePaths?: NamePath[]): CheckContext {
-  return { ...checkContextOf(step), probe: probeAfterChange(step, namePaths, pullsImage) };
+  return { ...checkContextOf(step), probe: probeAfterChange(step, namePaths, { pullsImage }) };
 }
 
 /**

@@ -210,6 +210,8 @@ export interface StepContext {
   wantsNewVm?: boolean;
   /** Absent: as long as the run context says, or not at all. */
   watch?: Watch;
+  /** The node that the run changes next. Absent: as the run context says. */
+  nextNode?: string | undefined;
   /** Called when the node has passed its checks, right before its lease is released. */
   whenPassed?: WhenPassed | undefined;
   /** What the plan says about the data disk. Absent: the record of the next VM says whether it gets that disk. */

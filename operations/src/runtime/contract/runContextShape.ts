@@ -133,6 +133,8 @@ export const runContextShape = optionalFields({
   unmarked: z.array(z.int('a VM id'), 'a list of VM ids'),
   /** Seconds that a replaced node is watched once it is healthy. */
   watch: z.int('seconds'),
+  /** The node that the run changes after those of this update. */
+  nextNode: text,
 
   /** Workers that the run replaces at the same time (`--parallel`). */
   batch: names.readonly(),

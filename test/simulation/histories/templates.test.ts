@@ -1,0 +1,97 @@
+import assert from 'node:assert/strict';
+import { edited } from './edits';
+import { SimulatedHistory } from './simulatedSite';
+
+const HOUR = 3_600_000;
+
+describe('the templates of a new release', () => {
+  let history: SimulatedHistory;
+  let story: string[];
+
+  const set = (key: string, value: unknown) => void (history.text = edited(history.text, [{ key, value }]));
+  const order = (...types: string[]) =>
+    history.site.events.flatMap(({ type }) => (types.includes(type) ? type : [])).slice(0, types.length);
+
+  async function roll(exitCode: number | 'killed', killedAt?: number) {
+    const ended = await history.run(['roll'], killedAt);
+    assert.deepEqual([ended.exitCode, history.violations()], [exitCode, []], story.slice(-40).join('\n'));
+    return ended;
+  }
+
+  async function assertFinishes() {
+    await roll(0);
+    await roll(0);
+    const last = history.site.events.findLast((event) => event.type === 'run.finished');
+    assert.deepEqual([(await history.status()).differences, last?.outcome], [[], 'nothing to do']);
+  }
+
+  beforeEach(() => {
+    story = [];
+    history = new SimulatedHistory(true, story);
+    set('rollout.strategy', 'auto');
+    set('releases.a.talos', 'v1.12.8');
+  });
+
+  it('are created while the first node is upgraded in place', async () => {
+    await assertFinishes();
+    assert.deepEqual(order('node.started', 'prepare.finished'), ['node.started', 'prepare.finished']);
+  });
+
+  it('come before the first node that gets a new VM', async () => {
+    set('rollout.strategy', 'replace');
+    await assertFinishes();
+    assert.deepEqual(order('node.started', 'prepare.finished'), ['prepare.finished', 'node.started']);
+  });
+
+  it('come first if the upgrade needs their new schematic', async () => {
+    set('talos.extensions.standard', ['siderolabs/drbd', 'siderolabs/qemu-guest-agent', 'siderolabs/iscsi-tools']);
+    set('rollout.strategy', 'in-place');
+    await assertFinishes();
+    assert.deepEqual(order('node.started', 'prepare.finished'), ['prepare.finished', 'node.started']);
+  });
+
+  it('may take longer than rollout.lockTimeout, and the upgraded node serves meanwhile', async () => {
+    const { world } = history.site;
+    const cordoned: unknown[] = [];
+    world.buildTemplate = async () => {
+      await world.clock.delay(HOUR);
+      cordoned.push(world.api.at('/api/v1/nodes/c1').spec.unschedulable);
+    };
+    await assertFinishes();
+    assert.deepEqual([...new Set(cordoned.map(Boolean))], [false]);
+    assert.doesNotMatch(story.join('\n'), /waiting for the stack|Pulumi has to record/);
+  });
+
+  it('stop the run after the first node if they fail, and that node is not upgraded twice', async () => {
+    const { world } = history.site;
+    const { buildTemplate } = world;
+    world.buildTemplate = () => buildTemplate().then(() => Promise.reject(new Error('no space left on device')));
+    const { begun, output } = await roll(2);
+    assert.deepEqual(begun, ['c1']);
+    assert.match(output, /could not be prepared[^]*no space left/);
+    world.buildTemplate = buildTemplate;
+    assert.equal((await roll(0)).begun[0], 'c2');
+    await assertFinishes();
+  });
+
+  for (const phase of [1, 3, 5, 6])
+    it(`are finished by the next run after a kill in phase ${phase} of the first node`, async () => {
+      const { world } = history.site;
+      const { buildTemplate } = world;
+      world.buildTemplate = () => world.clock.delay(HOUR);
+      await roll('killed', phase);
+      world.buildTemplate = buildTemplate;
+      await assertFinishes();
+    });
+
+  it('are awaited after Ctrl-C, which leaves the first node in service', async () => {
+    const { site } = history;
+    const run = site.roll('laptop', { nodes: ['c1', 'c2'] });
+    site.onEvent = (event, process) => {
+      if (event.type === 'phase.started' && event.phase === 'change') process.interrupt.abort();
+    };
+    assert.equal(await site.world.clock.run(run.result, 48 * HOUR), 'exit code 130');
+    assert.deepEqual([site.backend.locks, (await history.status()).isUnfinished], [[], false]);
+    await assertFinishes();
+  });
+});

@@ -20,9 +20,11 @@ describe('the templates of a new release', () => {
 
   async function assertFinishes() {
     await roll(0);
+    const { events } = history.site;
+    const before = events.length;
     await roll(0);
-    const last = history.site.events.findLast((event) => event.type === 'run.finished');
-    assert.deepEqual([(await history.status()).differences, last?.outcome], [[], 'nothing to do']);
+    const repeated = events.slice(before).filter(({ type }) => type === 'prepare.started' || type === 'node.started');
+    assert.deepEqual([(await history.status()).differences, repeated], [[], []]);
   }
 
   beforeEach(() => {

@@ -13,7 +13,8 @@ import { savedAccess, savedStacks } from '../access/savedAccess';
 export function refuseRenamedStack(directory: string, stackName: string, environment = process.env): void {
   const [saved, files] = [savedStacks(directory), stackFilesIn(directory).map((file) => file.split('.')[1] ?? '')];
   const withoutFile = saved.filter(
-    (name) => !files.includes(name) && existsSync(savedAccess(directory, name).passphrase),
+    (name) =>
+      !existsSync(join(directory, `Pulumi.${name}.yaml`)) && existsSync(savedAccess(directory, name).passphrase),
   );
   const withoutAccess = files.filter((name) => !saved.includes(name));
   const isOld = withoutFile.includes(stackName);

@@ -53,6 +53,11 @@ describe('a stack after `pulumi stack rename`', () => {
       assert.ok(existsSync(join(folder, '.prox-ops/stacks/cellar/state/.pulumi/prox-ops/prox-ops/cellar/pause.json')));
     });
 
+  it('is not suspected because its name has a dot', () => {
+    write('Pulumi.home.eu.yaml', '.prox-ops/stacks/home.eu/passphrase');
+    assert.equal(findProject(folder, 'home.eu').stackName, 'home.eu');
+  });
+
   it('is only suspected if the state is on another backend', () => {
     write('Pulumi.cellar.yaml');
     assert.match(refusal(), /If you have renamed the stack to cellar: mv /);

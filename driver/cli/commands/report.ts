@@ -37,7 +37,7 @@ export async function reportCommand(run: string | undefined, options: ReportComm
     : FORMATS[format](await runEvents(project, run));
   if (options.output === undefined && format === 'text') say(text);
   else if (options.output === undefined) process.stdout.write(text);
-  else replaceFile(options.output, text, { mode: options.format === 'prometheus' ? 0o644 : 0o600 });
+  else replaceFile(options.output, text, { mode: format === 'prometheus' && !options.list ? 0o644 : 0o600 });
 }
 
 async function listText(project: string, stack: string | undefined, format: string): Promise<string> {

@@ -4,17 +4,17 @@ import { ChangeSet } from '../engine/pulumi/changes';
 import { preview, UpdateError } from '../engine/pulumi/engine';
 import { againstApplied } from '../engine/vms/manualChanges';
 import { CommandError } from '../run/exit';
+import type { PolicyName } from '../../config/shapes/policies';
 import { planChanges } from '../../config/planner/planner';
 import { planFrom, planRoll, type PlannedNode, type RollPlan } from '../plan/rollPlan';
 import { pendingNodes } from '../plan/readPlan';
 import { refuseRenamedNodes } from '../plan/renamedNodes';
-import { CHANGE_POLICIES, controlPlanesByOne, type ChangePolicyConfig, type PendingChanges } from './changePolicies';
+import { CHANGE_POLICIES, type ChangePolicyConfig, type PendingChanges } from './changePolicies';
 import { FindingCollector, type PolicyMessage } from '../engine/policyPacks/policyFindings';
 import { readPolicyFile } from '../engine/policyPacks/policyConfig';
 import { OWN_PACK } from '../engine/policyPacks/policyPacks';
 import { usersLosses, type UsersLoss } from '../engine/state/usersResources';
-import { plannedChanges, type PlannedChange } from './plannedChanges';
-import { asRolledOut } from './rolloutChanges';
+import { asRolledOut, plannedChanges, type PlannedChange } from './plannedChanges';
 import type { StackView } from '../engine/view';
 
 /** The results of all policies for the pending changes of a stack. */
@@ -38,8 +38,11 @@ export interface PolicyReport {
 /** Chooses the method of each node. @throws CommandError if there is no plan. */
 export type RolloutPlanner = (previewed: RollPlan) => Promise<RollPlan>;
 
+/** By the name of a policy. `all` has the level of those that have none. */
+export type ChangePolicyConfigs = Partial<Record<PolicyName | 'all', ChangePolicyConfig>>;
+
 /** The number of control planes is odd, so it always changes by two. In a rollout, they join and leave one at a time. */
-export const ROLLOUT_LEVELS = { [controlPlanesByOne.name]: 'disabled' };
+export const ROLLOUT_LEVELS: ChangePolicyConfigs = { 'control-planes-by-one': { enforcementLevel: 'disabled' } };
 
 /** Previews the stack and runs all policies. Changes nothing. @param planner checks the changes as a rollout makes them. */
 export async function checkStack(
@@ -130,18 +133,18 @@ async function refusalsOf(view: StackView<Stack>, changes: ChangeSet): Promise<R
 /** Only a note, because the exit code of `check` is only about policies. */
 function plannerNote({ message = '', node }: Refusal): PolicyMessage {
   const description = 'The commands up and roll refuse it.';
-  return { policy: 'possible-change', description, urn: undefined, level: 'advisory', message, node };
+  return { policy: 'possible-change', description, level: 'advisory', message, node };
 }
 
 /** Runs the policies for changes, with the levels of the policy configuration. */
 export function checkChanges(
   upcoming: PendingChanges,
-  configs: Record<string, ChangePolicyConfig | string>,
+  configs: ChangePolicyConfigs,
 ): Pick<PolicyReport, 'findings' | 'postponed'> {
   const found: Pick<PolicyReport, 'findings' | 'postponed'> = { findings: [], postponed: [] };
   for (const { name, description, check } of CHANGE_POLICIES) {
-    const config = settingsOf(configs[name]);
-    const level = config.enforcementLevel ?? settingsOf(configs.all).enforcementLevel ?? 'mandatory';
+    const config = configs[name] ?? {};
+    const level = config.enforcementLevel ?? configs.all?.enforcementLevel ?? 'mandatory';
     if (level === 'disabled') continue;
     for (const { message, change, unknown } of check(upcoming, config))
       (unknown === true ? found.postponed : found.findings).push({
@@ -154,11 +157,6 @@ export function checkChanges(
       });
   }
   return found;
-}
-
-/** The configuration of a policy can be only its enforcement level. */
-function settingsOf(config: ChangePolicyConfig | string | undefined): ChangePolicyConfig {
-  return typeof config === 'string' ? { enforcementLevel: config } : (config ?? {});
 }
 
 export function isBlocked({ findings }: Pick<PolicyReport, 'findings'>): boolean {

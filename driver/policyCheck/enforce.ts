@@ -4,11 +4,10 @@ import { OWN_PACK } from '../engine/policyPacks/policyPacks';
 import { policyRefusal, type PlannedNode, type RollPlan } from '../plan/rollPlan';
 import type { RunLog } from '../run/runLog';
 import { stackConfig } from '../stack/stackFile';
-import { noDowngrade } from './changePolicies';
-import { checkChanges, ROLLOUT_LEVELS } from './check';
+import { type ChangePolicyConfigs, checkChanges, ROLLOUT_LEVELS } from './check';
 
 /** Levels of policies that the user has not configured. A rollout of the previous release is the way back from a broken one. */
-const DEFAULTS = { ...ROLLOUT_LEVELS, [noDowngrade.name]: 'advisory' };
+const DEFAULTS: ChangePolicyConfigs = { ...ROLLOUT_LEVELS, 'no-downgrade': { enforcementLevel: 'advisory' } };
 
 /**
  * Runs the change policies before a command changes anything, and logs advice.
@@ -27,7 +26,7 @@ export async function enforceChangePolicies(
     const node = nodes.find((one) => one.name === name);
     if (!node) return !plan.nodes.some((one) => one.name === name);
     const isRollback = node.action === 'roll back' || known[node.name]?.release !== undefined;
-    return !(isRollback && policy === noDowngrade.name);
+    return !(isRollback && policy === 'no-downgrade');
   });
   if (due.some(({ level }) => level === 'mandatory')) throw policyRefusal(stack.name, due);
   for (const { policy, message } of due)

@@ -1,18 +1,13 @@
-import type { ResourceChange } from '../engine/pulumi/changes';
+import { keepsVm } from '../../config/planner/change';
+import { isTouched, type ResourceChange } from '../engine/pulumi/changes';
+import { VM_TYPE } from '../engine/state/state';
+import type { PlannedNode, RollPlan } from '../plan/rollPlan';
+import type { PolicyCheck } from '../run/results';
 
 export const ACTIONS = ['replace', 'delete', 'create', 'update', 'other'] as const;
 
-/** The pending change of a resource. */
-export interface PlannedChange {
-  action: (typeof ACTIONS)[number];
-  urn: string;
-  /** `NodeReady` */
-  type: string;
-  name: string;
-  node: string | undefined;
-  /** Properties that an update or a replacement changes, as the provider reports them. */
-  paths: string[];
-}
+/** The pending change of a resource. `type` is like `NodeReady`, and `paths` are the properties that change. */
+export type PlannedChange = PolicyCheck['changes'][number] & { action: (typeof ACTIONS)[number] };
 
 /** One entry for each changed resource. Ignores components and the stack, which only group resources. */
 export function plannedChanges(changes: ResourceChange[]): PlannedChange[] {
@@ -31,4 +26,28 @@ function actionOf({ ops }: ResourceChange): PlannedChange['action'] {
   if (has(/^create/)) return 'create';
   if (has(/^delete/)) return 'delete';
   return has(/^update/) ? 'update' : 'other';
+}
+
+/**
+ * The changes of a preview, as a rollout makes them. Pulumi would replace a VM that a rollout upgrades or restarts, and would
+ * keep one whose new settings need a new disk. A node that the planner has left out does not change at all.
+ */
+export function asRolledOut(
+  changes: ResourceChange[],
+  plan: Pick<RollPlan, 'nodes' | 'prepare' | 'remaining'>,
+): ResourceChange[] {
+  const others = new Set([...plan.prepare, ...plan.remaining].map(({ urn }) => urn));
+  const made = changes.flatMap((change) => {
+    const planned = plan.nodes.filter(({ name }) => name === change.node);
+    if (planned.length > 0) return withMethod(change, planned);
+    return others.has(change.urn) ? change : [];
+  });
+  return made.filter(isTouched);
+}
+
+function withMethod(change: ResourceChange, planned: PlannedNode[]): ResourceChange {
+  const isReplaced = change.ops.some((op) => op.includes('replace'));
+  if (planned.every(keepsVm)) return isReplaced ? { ...change, ops: ['update'] } : change;
+  const getsNewVm = planned.some(({ action, isVmGone }) => action === 'replace' || (isVmGone && action !== 'remove'));
+  return getsNewVm && change.type === VM_TYPE ? { ...change, ops: ['replace'] } : change;
 }

@@ -1,7 +1,7 @@
 import type { Log, ReportingDescriptor, Result } from 'sarif';
 import type { PolicyReport } from './check';
 import type { PolicyMessage } from '../engine/policyPacks/policyFindings';
-import { type NodeLines, locateNode } from './text';
+import type { NodeLines } from './text';
 
 /** Formats the report as SARIF 2.1.0 for code scanning. Findings point to their node in the stack file. */
 export function sarifReport(report: PolicyReport, lines: NodeLines): Log {
@@ -23,7 +23,7 @@ function rules(findings: PolicyMessage[]): ReportingDescriptor[] {
 }
 
 function result({ policy, level, message, node, urn }: PolicyMessage, lines: NodeLines): Result {
-  const { file, line } = locateNode(lines, node);
+  const { file, line } = lines(node);
   return {
     ruleId: policy,
     level: level === 'mandatory' ? 'error' : 'note',

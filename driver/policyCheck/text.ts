@@ -37,7 +37,7 @@ export function rolloutHint({ passesAsRollout }: PolicyReport): string {
 }
 
 export function nodeLocationText(lines: NodeLines, node: string): string {
-  const { file, line } = locateNode(lines, node);
+  const { file, line } = lines(node);
   return node === OF_USER ? 'your program' : `${file}:${line}`;
 }
 
@@ -45,7 +45,7 @@ const CLUSTER = 'the cluster';
 const OF_USER = 'your own resources';
 
 /** Groups findings or changes by node. Those of the whole cluster come first. */
-export function byNode<T extends { node: string | undefined; urn?: string | undefined }>(
+export function byNode<T extends { node?: string | undefined; urn?: string | undefined }>(
   items: T[],
 ): [node: string, items: T[]][] {
   const rank = (node: string) => (node === CLUSTER ? '' : node);
@@ -68,24 +68,14 @@ export function policySummary({ findings, postponed, resources }: PolicyReport):
   return `${counted(mandatory, 'violation')}, ${counted(findings.length - mandatory, 'note')}; ${counted(resources, 'resource')} checked${waiting}`;
 }
 
-/** Lines of the nodes in the stack file. */
-export interface NodeLines {
-  /** Name of the stack file. */
-  file: string;
-  nodes: Map<string, number>;
-}
+/** The name of the stack file, and the line of a node in it. Default: its first line. */
+export type NodeLines = (node: string | undefined) => { file: string; line: number };
 
-/** Finds the line of each node in a stack file. */
 export function linesOf(path: string, text: string): NodeLines {
   const counter = new LineCounter();
   const found = parseDocument(text, { lineCounter: counter }).getIn(['config', 'prox-ops:nodes']);
-  const nodes = new Map<string, number>();
+  const nodes = new Map<string | undefined, number>();
   for (const { key } of isMap(found) ? found.items : [])
     if (isScalar(key) && key.range) nodes.set(String(key.value), counter.linePos(key.range[0]).line);
-  return { file: basename(path), nodes };
-}
-
-/** The line of a node. Default: the first line of the file. */
-export function locateNode({ file, nodes }: NodeLines, node: string | undefined): { file: string; line: number } {
-  return { file, line: (node === undefined ? undefined : nodes.get(node)) ?? 1 };
+  return (node) => ({ file: basename(path), line: nodes.get(node) ?? 1 });
 }

@@ -1,35 +1,26 @@
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { type ChangeSet, isUsersChange } from '../pulumi/changes';
+import type { PolicyFinding } from '../../run/results';
 import { splitUrn } from '../../run/urn';
 import { withoutColourCodes } from '../pulumi/engine';
 import { usersResourceText } from '../state/usersResources';
 
-export type Level = 'mandatory' | 'advisory';
-
 /** A policy's message about an update. */
-export interface PolicyMessage {
-  policy: string;
-  /** What the policy protects against. */
-  description: string;
-  level: Level;
-  /** What was expected, what was found, and what to change. */
-  message: string;
-  /** Undefined: the whole stack. */
-  urn: string | undefined;
-  node: string | undefined;
+export interface PolicyMessage extends PolicyFinding {
+  level: 'mandatory' | 'advisory';
 }
 
 /** Collects the policies' messages during a preview. */
 export class FindingCollector {
-  private readonly violations: Omit<PolicyMessage, 'node'>[] = [];
-  private readonly notes: Omit<PolicyMessage, 'node'>[] = [];
+  private readonly violations: PolicyMessage[] = [];
+  private readonly notes: PolicyMessage[] = [];
 
   add(event: EngineEvent): void {
     const found = event.policyEvent;
     if (!found) return;
     const text = withoutColourCodes(found.message);
     const [description = '', ...message] = text.split('\n');
-    const level: Level = found.enforcementLevel === 'mandatory' ? 'mandatory' : 'advisory';
+    const level = found.enforcementLevel === 'mandatory' ? 'mandatory' : 'advisory';
     const common = { policy: found.policyName, urn: found.resourceUrn };
     // The SDK's message when a policy needs a value that a preview does not know.
     if (/can't run policy .* during preview/.test(text))
@@ -52,7 +43,7 @@ export class FindingCollector {
   }
 }
 
-function withNodes(findings: Omit<PolicyMessage, 'node'>[], changes: ChangeSet): PolicyMessage[] {
+function withNodes(findings: PolicyMessage[], changes: ChangeSet): PolicyMessage[] {
   const all = changes.all();
   const names = new Set(changes.byNode().keys());
   return findings.map((finding) => {

@@ -1,20 +1,12 @@
-import { existsSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
+import { root } from '../../../tools/locations';
 import { CommandError } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
-import { missingPacks, PACK_FILE, usersPacks } from '../../stack/usersPacks';
+import { missingPacks, usersPacks } from '../../stack/usersPacks';
 import { findProject } from '../project/project';
 
-/** Our own policy pack. It is searched upward from here, because this file runs both as source and compiled. */
-export const OWN_PACK = ownPack(__dirname);
-
-function ownPack(from: string): string {
-  const folder = join(from, 'policies');
-  if (existsSync(join(folder, PACK_FILE))) return folder;
-  if (dirname(from) === from)
-    throw new Error(`There is no policies/PulumiPolicy.yaml above ${__dirname}. Is this checkout complete?`);
-  return ownPack(dirname(from));
-}
+/** Our own policy pack. */
+export const OWN_PACK = join(root(), 'policies');
 
 /** Days. The policies can be skipped for at most this long. */
 const LONGEST_SKIP = 30;

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import type { OpType } from '@pulumi/pulumi/automation';
-import type { ChangePolicyConfig } from '../../../driver/policyCheck/changePolicies';
-import { checkChanges } from '../../../driver/policyCheck/check';
+import { type ChangePolicyConfigs, checkChanges } from '../../../driver/policyCheck/check';
 import type { ResourceChange } from '../../../driver/engine/pulumi/changes';
 
 const VM = 'proxmoxve:index/vmLegacy:VmLegacy';
@@ -44,7 +43,7 @@ const secrets = (options: Options) => change('talos:machine/secrets:Secrets', 'p
 
 function violationsOf(
   changes: ResourceChange[],
-  more: { open?: string[]; oneByOne?: boolean; config?: Record<string, ChangePolicyConfig | string> } = {},
+  more: { open?: string[]; oneByOne?: boolean; config?: ChangePolicyConfigs } = {},
 ) {
   const { open = [], oneByOne = false, config = {} } = more;
   const { findings, postponed } = checkChanges({ changes, open, oneByOne }, config);
@@ -190,7 +189,7 @@ describe('driver/policyCheck/changePolicies', () => {
 
   it('use the enforcement levels of the policy configuration, for one policy or all', () => {
     const two = [vm('w1', 'worker', { ops: replace }), vm('w2', 'worker', { ops: replace })];
-    assertOne(violationsOf(two, { config: { 'one-node-at-a-time': 'advisory' } }), /^advisory/);
+    assertOne(violationsOf(two, { config: { 'one-node-at-a-time': { enforcementLevel: 'advisory' } } }), /^advisory/);
     assertOne(violationsOf(two, { config: { all: { enforcementLevel: 'advisory' } } }), /^advisory/);
     assert.deepEqual(violationsOf(two, { config: { 'one-node-at-a-time': { enforcementLevel: 'disabled' } } }), []);
   });

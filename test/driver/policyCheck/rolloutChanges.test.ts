@@ -6,8 +6,7 @@ import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import type { PolicyReport } from '../../../driver/policyCheck/check';
 import { reportJson } from '../../../driver/policyCheck/json';
 import { markdownReport } from '../../../driver/policyCheck/markdown';
-import { plannedChanges } from '../../../driver/policyCheck/plannedChanges';
-import { asRolledOut } from '../../../driver/policyCheck/rolloutChanges';
+import { asRolledOut, plannedChanges } from '../../../driver/policyCheck/plannedChanges';
 import { linesOf, textReport } from '../../../driver/policyCheck/text';
 
 const REPLACED: OpType[] = ['delete-replaced', 'replace', 'create-replacement'];

@@ -12,7 +12,7 @@ import {
 } from '../../../../driver/engine/state/usersResources';
 import { FindingCollector } from '../../../../driver/engine/policyPacks/policyFindings';
 import { planFrom, policyRefusal } from '../../../../driver/plan/rollPlan';
-import { textReport } from '../../../../driver/policyCheck/text';
+import { linesOf, textReport } from '../../../../driver/policyCheck/text';
 import type { Blocked } from '../../../../driver/run/exit';
 import { vmEffects } from '../../../../driver/plan/vmEffects';
 import { planMarkdown } from '../../../../driver/show/planMarkdown';
@@ -78,7 +78,7 @@ describe("a plan with resources of the user's own program", () => {
     collector.add({ policyEvent: { ...violation, enforcementLevel: 'mandatory' } } as EngineEvent);
     const findings = collector.findings(changes);
     const report = { stack: 'home', resources: 1, changes: [], findings, postponed: [] };
-    const text = textReport(report, { file: 'Pulumi.home.yaml', nodes: new Map() });
+    const text = textReport(report, linesOf('Pulumi.home.yaml', ''));
     assert.match(text, /^your own resources {2}\(your program\)[^]*photo_backups \(Bucket\): It has no tag/);
     assert.deepEqual(
       (policyRefusal('home', findings) as Blocked).findings.map(({ code, object }) => [code, object]),

@@ -1,17 +1,12 @@
 import { isIP } from 'node:net';
 import { CannotDecrypt, decryptedText, decryptedValues } from '../../config/reading/sops';
 import { Unreadable } from '../../config/reading/textFile';
-import { CommandError } from '../run/exit';
+import { orFail } from '../run/exit';
 import { secrets } from '../run/secretFilter';
 
 /** The text of a file that the user has named, decrypted if sops has encrypted it. @throws CommandError */
 export function decryptedFile(text: string, file: string, directory = process.cwd()): string {
-  try {
-    return decryptedText(text, file, directory);
-  } catch (error) {
-    if (error instanceof Unreadable) throw new CommandError(`${file}: ${error.message}`);
-    throw error instanceof CannotDecrypt ? new CommandError(error.message) : error;
-  }
+  return orFail(CannotDecrypt, () => orFail(Unreadable, () => decryptedText(text, file, directory), `${file}: `));
 }
 
 /**

@@ -7,7 +7,7 @@ import type { RespelledValue } from '../../config/reading/yaml';
 import { copyingCause, SPACES } from '../../config/reading/yamlProblems';
 
 /** What is wrong at a position in the text. */
-type TextProblem = Mismatch & { offset: number };
+export type TextProblem = Mismatch & { offset: number };
 
 /** Causes that the message of a YAML reader misses. */
 const CAUSES: (Mismatch & { pattern: RegExp; onlyIfBroken?: true })[] = [

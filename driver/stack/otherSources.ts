@@ -15,6 +15,8 @@ import { readStackText } from './stackText';
  * stack file alone, and edits it. Secrets like proxmoxToken may come from anywhere, because both ask Pulumi for them.
  */
 
+const SECTIONS = STACK_KEYS.map((key) => `prox-ops:${key}`);
+
 /** @throws CommandError if Pulumi.yaml has a section that would reach the program. */
 export function refuseProjectSettings(stackFile: string): void {
   const project = valuesOf(() => readFileSync(join(dirname(stackFile), 'Pulumi.yaml'), 'utf8'));
@@ -25,11 +27,8 @@ export function refuseProjectSettings(stackFile: string): void {
   });
   if (given.length === 0) return;
   const own = sectionsIn(stackFile);
-  refuse(
-    stackFile,
-    'Pulumi.yaml',
-    sections().filter((key) => given.includes(key) && !(key in own)),
-  );
+  const further = SECTIONS.filter((key) => given.includes(key) && !(key in own));
+  refuse(stackFile, 'Pulumi.yaml', further);
 }
 
 /** @param merged as Pulumi gives it to the program. @throws CommandError if it has a setting that the stack file lacks. */
@@ -37,16 +36,9 @@ export function refuseMergedSettings(stackFile: string, merged: ConfigMap): void
   refuseProjectSettings(stackFile);
   if (valuesOf(() => readStackText(stackFile))['environment'] === undefined) return;
   const own = sectionsIn(stackFile);
-  const further = sections().flatMap((key) => {
-    const text = merged[key]?.value;
-    if (!(key in merged)) return [];
-    return key in own
-      ? lacking(
-          own[key],
-          orUndefined((): unknown => JSON.parse(text ?? '')),
-          key,
-        )
-      : key;
+  const further = SECTIONS.filter((key) => key in merged).flatMap((key) => {
+    const value = orUndefined((): unknown => JSON.parse(merged[key]?.value ?? ''));
+    return key in own ? lacking(own[key], value, key) : key;
   });
   refuse(stackFile, 'An ESC environment', further);
 }
@@ -64,10 +56,6 @@ function refuse(stackFile: string, source: string, keys: string[]): void {
   throw new CommandError(
     `${source} sets ${named(keys)}. Only the program would use that, and not the plan and its checks. Move it to ${stackFile}.`,
   );
-}
-
-function sections(): string[] {
-  return STACK_KEYS.map((key) => `prox-ops:${key}`);
 }
 
 function sectionsIn(stackFile: string): Mapping {

@@ -7,7 +7,8 @@ import { isMapping, mapping, type Mapping } from '../../config/reading/values';
 import { CAREFUL, noteDuplicateKeys } from '../../config/reading/yamlProblems';
 import { meantKey, problemsOf, unknownKeyAt } from '../../config/rules/issues';
 import { POLICY_SETTINGS, policyLevel } from '../../config/shapes/policies';
-import { inFile, type FileProblem } from './stackDocument';
+import type { TextProblem } from './misreadings';
+import { atOffset, byLine, inFile, type FileProblem } from './stackDocument';
 
 /** The level and the settings of each policy, by its name. */
 export type PolicyConfig = Record<string, Mapping>;
@@ -44,8 +45,9 @@ export async function checkPolicyText(
   // JSON is YAML, and that parser knows the lines.
   const lines = new LineCounter();
   const document = parseDocument(text, { ...CAREFUL, schema: 'json', lineCounter: lines });
-  const content = jsonIn(text, document, lines);
-  if ('problem' in content) return { builtIn: {}, others: {}, problems: [content.problem], warnings: [] };
+  const inText = (problem: TextProblem): FileProblem => atOffset(problem, lines);
+  const content = jsonIn(text, document);
+  if ('problem' in content) return { builtIn: {}, others: {}, problems: [inText(content.problem)], warnings: [] };
   const { environments, ...entries } = content.value;
   const foreign = Object.keys(entries).filter((name) => !BUILT_IN.has(name));
   const users = foreign.length > 0 ? await askPacks(foreign) : { settings: new Map<string, Mapping>() };
@@ -61,23 +63,20 @@ export async function checkPolicyText(
     builtIn: configOf(true),
     others: configOf(false),
     environments,
-    problems: [...repeatedKeys(document, text, lines), ...problems.map(placed)].sort(
-      (left, right) => (left.line ?? 0) - (right.line ?? 0),
-    ),
+    problems: byLine([...repeatedKeys(document, text).map(inText), ...problems.map(placed)]),
     warnings: users.unasked === undefined ? [] : unknown.map(placed),
   };
 }
 
-function jsonIn(text: string, document: Document, lines: LineCounter): { value: Mapping } | { problem: FileProblem } {
+function jsonIn(text: string, document: Document): { value: Mapping } | { problem: TextProblem } {
   try {
     const value: unknown = text.trim() === '' ? {} : JSON.parse(text);
     if (isMapping(value)) return { value };
     const found = Array.isArray(value) ? 'a list' : 'a single value';
-    return { problem: { line: 1, path: '', expected: 'policies by name, like { "host-loss": "mandatory" }', found } };
+    return { problem: { offset: 0, expected: 'policies by name, like { "host-loss": "mandatory" }', found } };
   } catch (error) {
     const { offset, cause } = syntaxError(text, document, String(error));
-    const message = `This is not valid JSON: ${cause}.`;
-    return { problem: { line: lines.linePos(offset).line || 1, path: '', expected: 'JSON', found: cause, message } };
+    return { problem: { offset, expected: 'JSON', found: cause, message: `This is not valid JSON: ${cause}.` } };
   }
 }
 
@@ -102,20 +101,14 @@ function syntaxError(text: string, document: Document, message: string): { offse
 }
 
 /** `JSON.parse` keeps only the last value of a key. */
-function repeatedKeys(document: Document, text: string, lines: LineCounter): FileProblem[] {
+function repeatedKeys(document: Document, text: string): TextProblem[] {
   if (isMap(document.contents)) noteDuplicateKeys(document);
   return document.errors
     .filter(({ code }) => code === 'DUPLICATE_KEY')
     .map(({ pos: [offset] }) => {
       const key = /^"([^"]*)"/.exec(text.slice(offset))?.[1] ?? '';
       const message = `The key '${key}' occurs twice, and only the last one would count. Merge them.`;
-      return {
-        line: lines.linePos(offset).line,
-        path: '',
-        expected: 'each key once',
-        found: `'${key}' again`,
-        message,
-      };
+      return { offset, expected: 'each key once', found: `'${key}' again`, message };
     });
 }
 

@@ -1,3 +1,4 @@
+import { sortBy } from 'es-toolkit/array/sortBy';
 import type { Mismatch } from '@prox-ops/operations/runtime/errors';
 import { isCollection, isMap, isSeq, LineCounter, visit, type Alias, type Document, type Node } from 'yaml';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
@@ -11,7 +12,7 @@ import type { StackConfig } from '../../config/schema';
 import { SECRET_KEYS } from '../../config/values/secretKeys';
 import { withoutSecret } from '@prox-ops/operations/runtime/secretShapes';
 import { inspectConfig, plainSecrets } from '../../config/validate';
-import { changedTexts, disputedValues, unreadableText, withCause } from './misreadings';
+import { changedTexts, disputedValues, type TextProblem, unreadableText, withCause } from './misreadings';
 
 const NAMESPACE = 'prox-ops';
 
@@ -58,6 +59,7 @@ export function checkStackText(text: string, directory?: string, runsSops = fals
   const lines = new LineCounter();
   const { document, respelled } = readYaml(text, lines);
   const placed = (problem: Problem): FileProblem => inFile(problem, document, lines);
+  const inText = (problem: TextProblem): FileProblem => atOffset(problem, lines);
   const unread = {
     document,
     warnings: [],
@@ -68,15 +70,12 @@ export function checkStackText(text: string, directory?: string, runsSops = fals
     locateWritten: placed,
   };
   const unreadable = unreadableText(text, document);
-  if (unreadable) {
-    const { offset, ...problem } = unreadable;
-    return { ...unread, problems: [{ line: lines.linePos(offset).line || 1, path: '', ...problem }] };
-  }
-  const syntax = syntaxProblems(document, text, lines);
+  if (unreadable) return { ...unread, problems: [inText(unreadable)] };
+  const syntax = syntaxProblems(document, text).map(inText);
   // A file with a duplicate key can still be checked. After any other syntax error it cannot.
   if (document.errors.some(({ code }) => code !== 'DUPLICATE_KEY')) return { ...unread, problems: syntax };
-  const content = resolved(document, lines);
-  if ('problem' in content) return { ...unread, problems: [...syntax, content.problem] };
+  const content = resolved(document);
+  if ('problem' in content) return { ...unread, problems: [...syntax, inText(content.problem)] };
   const inspected = contentProblems(content.value, directory, runsSops);
   const { config, problems, files, encryptedFiles, undecrypted, doubts, asWritten } = inspected;
   const inConfig = (problem: Problem): FileProblem => placed(fromTop(problem));
@@ -85,10 +84,8 @@ export function checkStackText(text: string, directory?: string, runsSops = fals
   return {
     document,
     ...(config && { config }),
-    problems: [...syntax, ...lostNegations(document, lines), ...located.map(placed)].sort(
-      (left, right) => (left.line ?? 0) - (right.line ?? 0),
-    ),
-    warnings: [...disputed.map(placed), ...lostValues(document, lines), ...doubts.map(inConfig)],
+    problems: byLine([...syntax, ...lostNegations(document, lines), ...located.map(placed)]),
+    warnings: [...disputed.map(placed), ...lostValues(document).map(inText), ...doubts.map(inConfig)],
     patchFiles: files,
     encryptedFiles,
     undecrypted: undecrypted.map(inConfig),
@@ -101,7 +98,7 @@ export function checkStackText(text: string, directory?: string, runsSops = fals
 }
 
 /** Resolves aliases. A few lines of them can expand to more data than fits into memory. */
-function resolved(document: Document, lines: LineCounter): { value: unknown } | { problem: FileProblem } {
+function resolved(document: Document): { value: unknown } | { problem: TextProblem } {
   try {
     return { value: contentOf(document) };
   } catch (error) {
@@ -109,8 +106,7 @@ function resolved(document: Document, lines: LineCounter): { value: unknown } | 
     const [offset = 0] = (missing ?? aliasesOf(document)[0])?.range ?? [];
     const other = /Merge/.test(String(error)) ? '<< without a mapping' : 'aliases that expand to too much data';
     const found = missing ? 'one without an anchor before it. If a text starts with *, put it in quotes' : other;
-    const expected = 'aliases that can be resolved';
-    return { problem: { line: lines.linePos(offset).line, path: '', expected, found } };
+    return { problem: { offset, expected: 'aliases that can be resolved', found } };
   }
 }
 
@@ -132,10 +128,10 @@ function lostNegations(document: Document, lines: LineCounter): FileProblem[] {
 }
 
 /** A non-breaking space makes an unknown key, which has its own problem. */
-function lostValues(document: Document, lines: LineCounter): FileProblem[] {
+function lostValues(document: Document): TextProblem[] {
   return misreadingsIn(document)
     .filter(({ message }) => message === LOST_VALUE.message)
-    .map(({ offset }) => ({ line: lines.linePos(offset).line, path: '', ...LOST_VALUE }));
+    .map(({ offset }) => ({ offset, ...LOST_VALUE }));
 }
 
 function aliasesOf(document: Document): Alias[] {
@@ -145,31 +141,22 @@ function aliasesOf(document: Document): Alias[] {
 }
 
 /** Duplicate keys, and the first other error: the parser's further ones follow from it. */
-function syntaxProblems(document: Document, text: string, lines: LineCounter): FileProblem[] {
+function syntaxProblems(document: Document, text: string): TextProblem[] {
   const conflict = document.errors.length > 0 && /^<{7} /m.exec(text);
   if (conflict) {
     const message = 'Git has left a merge conflict here. Keep one side, and delete the lines with <<<, === and >>>.';
-    return [
-      { line: lines.linePos(conflict.index).line, path: '', expected: 'YAML', found: 'a merge conflict', message },
-    ];
+    return [{ offset: conflict.index, expected: 'YAML', found: 'a merge conflict', message }];
   }
   const broken = document.errors.find(({ code }) => code !== 'DUPLICATE_KEY');
   const tab = document.errors.find(({ code }) => code === 'TAB_AS_INDENT');
   const shown = tab ? [tab] : document.errors.filter((error) => error === broken || error.code === 'DUPLICATE_KEY');
-  return shown.map(({ code, pos }) => {
-    const line = lines.linePos(pos[0]).line;
-    const description = yamlErrorText({ code });
+  return shown.map(({ code, pos: [offset] }) => {
+    const found = yamlErrorText({ code });
     if (code !== 'DUPLICATE_KEY')
-      return {
-        line,
-        path: '',
-        expected: 'YAML',
-        found: description,
-        message: `This is not valid YAML: ${description}.`,
-      };
-    const key = /^[^:\s]*(:[^:\s]+)?/.exec(text.slice(pos[0]))?.[0] ?? '';
+      return { offset, expected: 'YAML', found, message: `This is not valid YAML: ${found}.` };
+    const key = /^[^:\s]*(:[^:\s]+)?/.exec(text.slice(offset))?.[0] ?? '';
     const message = withoutSecret(`The key '${key}' occurs twice. Remove or rename one of them.`);
-    return { line, path: '', expected: 'each key once', found: withoutSecret(`'${key}' again`), message };
+    return { offset, expected: 'each key once', found: withoutSecret(`'${key}' again`), message };
   });
 }
 
@@ -246,6 +233,14 @@ function secretProblems(key: string, value: unknown): Problem[] {
       `This secret is not encrypted. Remove it from the file, and store it with: ${proxOps(command)}`,
     ),
   ];
+}
+
+export function atOffset({ offset, ...problem }: TextProblem, lines: LineCounter): FileProblem {
+  return { line: lines.linePos(offset).line || 1, path: '', ...problem };
+}
+
+export function byLine(problems: FileProblem[]): FileProblem[] {
+  return sortBy(problems, [({ line = 0 }) => line]);
 }
 
 /** Finds the line of a problem whose path starts at the top of the file. */

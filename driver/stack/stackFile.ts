@@ -94,7 +94,6 @@ function current(path: string, runsSops = false): CheckedStack {
 }
 
 export const filePorts = portsOr({ readStackFile, writeIfValid });
-export type FilePorts = ReturnType<typeof filePorts>;
 
 /** The configuration of a stack, with the settings of this run. @throws CommandError that lists all problems. */
 export async function stackConfig(stack: StackPlace, reading: Reading = { runsSops: true }): Promise<StackConfig> {

@@ -6,14 +6,7 @@ import semver from 'semver';
 import type { Pins } from '../../config/shapes/pins';
 import type { NodePlan } from '../../config/plan';
 import type { Release, StackConfig } from '../../config/schema';
-import {
-  differenceBetween,
-  nextKubernetes,
-  nextTalos,
-  pathProblem,
-  upgradeSteps,
-  type NextStep,
-} from '../../config/releases/upgradePath';
+import { nextKubernetes, nextTalos, pathProblem, upgradeSteps, type NextStep } from '../../config/releases/upgradePath';
 
 /** Versions that run in the cluster. */
 export interface InstalledVersions {
@@ -143,10 +136,7 @@ function grouped(entries: [version: string, where: string][]): Record<string, st
 
 function oldest(installed: Record<string, string[]> | undefined): string | undefined {
   const known = Object.keys(installed ?? {}).filter((version) => version.startsWith('v'));
-  return known.reduce<string | undefined>(
-    (least, version) => (least === undefined || differenceBetween(least, version) === 'older' ? version : least),
-    undefined,
-  );
+  return known.sort(semver.compare)[0];
 }
 
 const LABELS: Record<string, string> = { talos: 'Talos', kubernetes: 'Kubernetes' };

@@ -9,7 +9,7 @@ import type { RenderPorts } from '../../driver/plan/machines/render';
 import type { PlanPorts } from '../../driver/plan/ports';
 import type { FailedRelease } from '../../driver/plan/failedReleases';
 import type { LoggedEvent } from '../../driver/run/events';
-import type { FilePorts } from '../../driver/stack/stackFile';
+import type { filePorts } from '../../driver/stack/stackFile';
 import type { Backend, Lock } from './engine/backend';
 import { accessOf } from './engine/program';
 import type { Process } from './process';
@@ -39,7 +39,7 @@ export interface Site {
   failedReleases?: FailedRelease[];
 }
 
-export type Ports = FilePorts & AccessPorts & BackendPorts & ClusterPorts & PlanPorts & RenderPorts;
+export type Ports = ReturnType<typeof filePorts> & AccessPorts & BackendPorts & ClusterPorts & PlanPorts & RenderPorts;
 
 /** Everything outside one driver's process. It waits at each port while it is suspended, and forever if it was killed. */
 export function portsOf({ world, backend, file, events = [], failedReleases = [] }: Site, process: Process): Ports {

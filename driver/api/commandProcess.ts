@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import type { Callback, CommandMessage, ScriptAnswer } from '../run/scriptMessages';
+import type { Callback, CommandMessage, ScriptAnswer } from '../run/script';
 import type { NextNode, RunEvent } from '../run/results';
 
 export interface Listeners extends Partial<Record<Callback, ((argument: never) => unknown) | undefined>> {

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { runEnvironment, type RunningCommand } from '@prox-ops/operations/runtime/contract/runContext';
 import { useRunFolder } from '@prox-ops/operations/runtime/processes/runFolder';
 import type { Command } from 'commander';
-import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { warn } from '../../tools/print';
 import { Blocked, ExitCode, exitCodeOfError, shownText } from '../run/exit';
+import { typedOption } from '../run/format';
 import { callingScript } from '../run/script';
 import { reportActivity } from '../show/activity';
 import { pathOf } from './examples';
@@ -104,11 +104,10 @@ function workOf(command: string): string {
   return WORK[command] ?? WORK[command.split(' ')[0] ?? ''] ?? 'Reading the stack and its state';
 }
 
-type Value = string | number | boolean | string[] | undefined;
-
 /** What advice must repeat of a command. @param options as commander has parsed them. */
-export function runningCommandOf(name: string, options: Record<string, Value>): RunningCommand {
-  const flagsOf = (...keys: string[]): string[] => keys.flatMap((key) => flagFor(key, options[key]));
+export function runningCommandOf(name: string, options: Record<string, unknown>): RunningCommand {
+  const flagsOf = (...keys: string[]): string[] =>
+    keys.flatMap((key) => (options[key] === undefined || options[key] === false ? [] : typedOption(key, options[key])));
   const stackFlags = flagsOf(...Object.keys(options).filter((key) => key === 'stack' || key === 'cwd'));
   // The flags of an unattended run are those of its timer, and not what its owner would type.
   if (!['roll', 'plan'].includes(name) || options['unattended'] === true) return { name, stackFlags };
@@ -123,12 +122,4 @@ export function runningCommandOf(name: string, options: Record<string, Value>): 
     'skipPolicies',
   );
   return { name, stackFlags, consentFlags, nodeFlags: flagsOf('nodes', 'replace', 'role', 'maxNodes') };
-}
-
-function flagFor(key: string, value: Value): string[] {
-  const flag = `--${key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
-  if (value === undefined || typeof value === 'boolean') return value === true ? [flag] : [];
-  if (!Array.isArray(value)) return [`${flag} ${shellWord(String(value))}`];
-  const words = value.map(shellWord);
-  return key === 'set' ? words.map((word) => `${flag} ${word}`) : [[flag, ...words].join(' ')];
 }

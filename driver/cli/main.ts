@@ -1,10 +1,14 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { delimiter, join } from 'node:path';
 import type { Command } from 'commander';
+import { root } from '../../tools/locations';
 import { say } from '../../tools/print';
+import { isExecutable } from '../../tools/probe';
 import { version } from '../package.json';
 import { CommandError, ExitCode } from '../run/exit';
 import { reportFailure } from './action';
 import { buildProgram } from './program';
-import { findExternal, runExternal } from './external';
 import { ignoreClosedOutput } from './output';
 import { acceptSpellings } from './options';
 import { exactVersion } from './version';
@@ -28,6 +32,21 @@ async function runOther(program: Command, name: string, rest: string[]): Promise
   say(firstScreen());
   // A script whose variable with the command is empty must not continue.
   return ExitCode.error;
+}
+
+/** Finds `prox-ops-NAME` in node_modules or on PATH: other packages can add commands this way, as in git. */
+function findExternal(name: string): string | undefined {
+  const directories = [join(root(), 'node_modules', '.bin'), ...(process.env.PATH ?? '').split(delimiter)];
+  return directories.map((directory) => join(directory, `prox-ops-${name}`)).find(isExecutable);
+}
+
+/** Runs an external command in this terminal and resolves with its exit code, or 130 if a signal ended it. */
+async function runExternal(file: string, args: string[]): Promise<number> {
+  const child = spawn(file, args, { stdio: 'inherit' });
+  // The terminal sends Ctrl-C to the child as well. This process must outlive it to return its exit code.
+  process.on('SIGINT', () => undefined);
+  const [code] = (await once(child, 'exit')) as [number | null];
+  return code ?? 130;
 }
 
 // Node would print the stack trace of an error that no command has caught, with any secret in it.

@@ -56,11 +56,7 @@ export function withPlanFlags(command: Command): Command {
     .option('--max-nodes <n>', 'stop after N nodes', parsePositive)
     .option('--parallel <n>', 'replace up to N workers at once, when it is safe', parsePositive)
     .option('--on-node <name>', `node that this command runs on; it is not replaced by this run (default: ${OWN_NODE})`)
-    .option(
-      '--set <key=value>',
-      'override a setting, like linstor.settleTimeout=45m; can be repeated',
-      collectRepeated,
-    );
+    .addOption(repeatable('--set <key=value>', 'override a setting, like linstor.settleTimeout=45m'));
 }
 
 export function withConfirmOptions(command: Command): Command {
@@ -108,7 +104,10 @@ export function collectNames(value: string, before: string[] = []): string[] {
   return [...before, ...value.split(',').filter((name) => name !== '')];
 }
 
-/** An option that can be repeated. */
+export function repeatable(flags: string, description: string): Option {
+  return new Option(flags, `${description}; can be repeated`).argParser(collectRepeated);
+}
+
 export function collectRepeated(value: string, before: string[] = []): string[] {
   return [...before, value];
 }

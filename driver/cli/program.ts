@@ -14,6 +14,7 @@ import {
   parsePositive,
   collectRepeated,
   parseSeconds,
+  repeatable,
   wholeNumber,
   withDeadline,
   withPolicies,
@@ -136,7 +137,7 @@ function rollouts(program: Command): void {
       'how long to wait until the node is Ready (default: rollout.nodeReadyTimeout)',
       parseSeconds,
     )
-    .option('--set <key=value>', 'override a setting, as for roll; can be repeated', collectRepeated)
+    .addOption(repeatable('--set <key=value>', 'override a setting, as for roll'))
     .action(lazyAction(async () => (await import('./commands/reboot.js')).rebootCommand));
   neverAsks(withCommonOptions(program.command('pause')))
     .description('stop a rollout on any machine after its current node, and keep unattended ones from starting')
@@ -209,11 +210,7 @@ function backups(program: Command): void {
   withCommonOptions(program.command('backup'))
     .description('save the stack file, the state, all credentials and etcd in one encrypted archive')
     .argument('[file]', 'a new file, a folder or an S3 address (default: backup.destination)')
-    .option(
-      '--recipient <age>',
-      'encrypt for an age recipient (default: backup.recipients); can be repeated',
-      collectRepeated,
-    )
+    .addOption(repeatable('--recipient <age>', 'encrypt for an age recipient (default: backup.recipients)'))
     .addOption(passphrase('recipient'))
     .action(lazyAction(async () => (await import('./commands/backup.js')).backupCommand));
   neverAsks(withCommonOptions(program.command('restore')))
@@ -235,11 +232,7 @@ function backups(program: Command): void {
 
 function power(program: Command): void {
   const settable = (command: Command) =>
-    withAuditOptions(command).option(
-      '--set <key=value>',
-      'override a setting, as for roll; can be repeated',
-      collectRepeated,
-    );
+    withAuditOptions(command).addOption(repeatable('--set <key=value>', 'override a setting, as for roll'));
   const host = program.command('host').description('take a Proxmox host out of service, and return it');
   withConfirmOptions(settable(host.command('drain <host>')))
     .description('drain and shut down all nodes of a host, so that you can reboot it')
@@ -273,7 +266,7 @@ function wholeCluster(program: Command): void {
   withConfirmOptions(withAuditOptions(program.command('destroy')))
     .description('delete the whole cluster, but keep its Talos secrets and your own VMs')
     .option('--secrets-copy <file>', 'also save a copy of the Talos secrets, in plain text without --recipient')
-    .option('--recipient <age>', 'encrypt that copy for an age recipient (age1...); can be repeated', collectRepeated)
+    .addOption(repeatable('--recipient <age>', 'encrypt that copy for an age recipient (age1...)'))
     .option('--lose-secrets <cluster>', 'delete the Talos secrets too; needs TALOS_DESTROY_SECRETS=1')
     .option('--lose-ceph', 'continue although Rook-Ceph loses its monitors, and with them its data')
     .option('--lose-etcd', 'continue although no etcd snapshot can be saved')
@@ -322,7 +315,7 @@ function secretsCommands(program: Command): void {
     .action(lazyAction(async () => (await import('./commands/secrets.js')).secretsCommand));
   neverAsks(withAuditOptions(talos.command('export <file>')))
     .description('save a copy of the Talos secrets in a file that only you can read')
-    .option('--recipient <age>', 'encrypt for an age recipient (age1...); can be repeated', collectRepeated)
+    .addOption(repeatable('--recipient <age>', 'encrypt for an age recipient (age1...)'))
     .action(lazyAction(async () => (await import('./commands/secrets.js')).secretsExportCommand));
   identity(withCommonOptions(talos.command('check <file>')))
     .description('check that a copy of the Talos secrets is complete and belongs to this cluster')
@@ -384,11 +377,7 @@ function automation(program: Command): void {
     .action(lazyAction(async () => (await import('./commands/ci.js')).ciChecksCommand));
   ci.command('issues [file]', { hidden: true })
     .description('open an issue for each failed check of that file, and close those of checks that pass')
-    .option(
-      '--job <name=result>',
-      'also open or close an issue for this job and its result; can be repeated',
-      collectRepeated,
-    )
+    .addOption(repeatable('--job <name=result>', 'also open or close an issue for this job and its result'))
     .action(lazyAction(async () => (await import('./commands/ci.js')).ciIssuesCommand));
   withCommonOptions(ci.command('decide <commit>', { hidden: true }))
     .description('decide whether the changes since a commit start a rollout')

@@ -1,4 +1,5 @@
 import { stripVTControlCharacters } from 'node:util';
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 
 /** 0.4s, 12s, 3m05s, 1h02m */
 export function duration(ms: number): string {
@@ -22,6 +23,14 @@ export function bytesText(bytes: number): string {
 export function fromTo(from: string | undefined, to: string): string {
   // A node that is removed has no next release.
   return from === undefined || from === to || to === '' ? to || (from ?? '') : `${from} -> ${to}`;
+}
+
+/** An option as it is typed: `--max-nodes 2`. `--set` is repeated for each of its values. */
+export function typedOption(name: string, value: unknown): string[] {
+  const flag = `--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+  if (value === true) return [flag];
+  const words = [value].flat().map((one) => shellWord(typeof one === 'string' ? one : JSON.stringify(one)));
+  return name === 'set' ? words.map((word) => `${flag} ${word}`) : [[flag, ...words].join(' ')];
 }
 
 /** Removes line breaks and control characters, which could move the cursor of a terminal or change its colours. */

@@ -1,5 +1,22 @@
+import type { PublishedFinding } from '@prox-ops/operations/runtime/findings/published';
+import type { LoggedEvent } from './events';
 import { ExitCode } from './exit';
-import type { Callback, CommandMessage, ScriptAnswer } from './scriptMessages';
+
+/* What passes between a script (driver/api) and the command that it has started. Both are of the same release. */
+
+/** The callbacks of a script that a run waits for. */
+export type Callback = 'confirm' | 'beforeNode' | 'afterNode';
+
+export type CommandMessage =
+  | { type: 'event'; event: LoggedEvent }
+  | { type: 'question'; callback: Callback; argument: unknown }
+  | { type: 'error'; message: string; findings: PublishedFinding[] };
+
+/** The answer to the open question. A run asks one at a time. */
+export interface ScriptAnswer {
+  /** A clause that can follow "because". Absent: the script agrees. */
+  refusal?: string;
+}
 
 /** The script that has started this command through `prox-ops/driver`. It takes the place of the person at the terminal. */
 export class CallingScript {

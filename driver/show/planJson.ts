@@ -1,3 +1,4 @@
+import { pick } from 'es-toolkit/object/pick';
 import { published } from '@prox-ops/operations/runtime/findings/published';
 import type { RollPlan } from '../plan/rollPlan';
 import type { PreflightReport } from '../plan/preflightReport';
@@ -11,24 +12,15 @@ const JSON_VERSION = 1;
 
 export function planJson(stack: string, plan: RollPlan, report: PreflightReport): object {
   const brief = ({ urn, ops }: { urn: string; ops: string[] }) => ({ urn, ops });
-  const nodes = plan.nodes.map((node, index) => {
-    const { name, role, vmId, from, to, action, watch } = node;
-    const [expected, replicas, storage] = [report.expected[name], report.replicas[name], report.storage[name]];
-    return {
-      order: index + 1,
-      name,
-      role,
-      vmId,
-      from,
-      to,
-      action,
-      why: whyOf(node),
-      watch,
-      expected,
-      replicas,
-      storage,
-    };
-  });
+  const nodes = plan.nodes.map((node, index) => ({
+    order: index + 1,
+    ...pick(node, ['name', 'role', 'vmId', 'from', 'to', 'action']),
+    why: whyOf(node),
+    watch: node.watch,
+    expected: report.expected[node.name],
+    replicas: report.replicas[node.name],
+    storage: report.storage[node.name],
+  }));
   return {
     version: JSON_VERSION,
     stack,

@@ -194,22 +194,15 @@ export function shownAction({ action, from, to, isVmGone }: PlannedNode): ShownA
 }
 
 export function verbOf(node: PlannedNode): string {
-  return VERBS[shownAction(node)];
+  const action = shownAction(node);
+  return VERBS[action] ?? action;
 }
 
-const VERBS: Record<ShownAction, string> = {
-  replace: 'replace',
-  add: 'add',
-  remove: 'remove',
-  finish: 'finish',
-  'roll back': 'roll back',
-  upgrade: 'upgrade',
-  downgrade: 'downgrade',
+/** The other actions are verbs already. */
+const VERBS: Partial<Record<ShownAction, string>> = {
   kubernetes: 'update Kubernetes on',
   apply: 'apply new settings to',
   drain: 'drain and reconfigure',
-  reboot: 'reboot',
-  restart: 'restart',
 };
 
 export function namesByVerb(nodes: PlannedNode[]): [verb: string, names: string[]][] {

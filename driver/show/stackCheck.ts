@@ -1,3 +1,4 @@
+import { round } from 'es-toolkit/math/round';
 import { sumBy } from 'es-toolkit/math/sumBy';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { planCluster, type ClusterPlan } from '../../config/plan';
@@ -36,15 +37,11 @@ export function stackSummaryText(config: StackConfig): string {
     `${config.cluster.name}: ${counted(plan.controlPlanes.length, 'control plane')}, ${counted(workers, 'worker')}, ` +
     `Talos ${release?.talos}, Kubernetes ${release?.kubernetes} (slot ${config.releases.active})`;
   const rows = hostLoads(config, plan).map(({ host, nodes, cores, memory, templates }) => {
-    const size = `${gibibytes(memory.used)} of ${gibibytes(memory.there)}`;
+    const size = `${round(memory.used / 1024, 1)} of ${round(memory.there / 1024, 1)}`;
     return [host, nodes.join(', '), `${cores.used} of ${cores.there}`, size, templates.join(', ')];
   });
   const table = textTable(['host', 'nodes', 'cores', 'memory (GiB)', 'templates'], rows);
   const window = nextWindow(config.rollout.windows, Date.now());
   const metal = plan.nodes.flatMap((node) => (node.metal ? node.name : [])).join(', ');
   return [title, rows.length > 0 && table, metal && `Without a VM: ${metal}`, window?.text].filter(Boolean).join('\n');
-}
-
-function gibibytes(mebibytes: number): string {
-  return String(Math.round((mebibytes / 1024) * 10) / 10);
 }

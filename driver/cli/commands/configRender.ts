@@ -12,6 +12,7 @@ import { previewRollbacks } from '../../features/backup/rollbacks';
 import { clusterSecrets, render, withPlaintexts } from '../../plan/machines/render';
 import { yamlDocument, HIDDEN, withoutSecrets } from '../../plan/machines/shown';
 import { CommandError } from '../../run/exit';
+import { nestedTexts } from '../../stack/references';
 import { newSecrets } from '../../stack/renderMachine';
 import { type CommonOptions, projectFrom } from './options';
 import { StackView } from '../../engine/view';
@@ -65,7 +66,7 @@ interface RenderingSources {
 export async function shownConfiguration(sources: RenderingSources, name: string): Promise<unknown[]> {
   const { config, bundle, plaintexts } = sources;
   const text = await render(withPlaintexts(config, plaintexts), name, bundle, schematicOf(sources, name));
-  const known = new Set([...textsIn(parse(bundle)), ...plaintexts.values(), ...decryptedValues()]);
+  const known = new Set([...nestedTexts(parse(bundle)), ...plaintexts.values(), ...decryptedValues()]);
   // Talos may have escaped or encoded a value.
   const filter = new SecretFilter();
   for (const secret of known) filter.addText(secret);
@@ -84,9 +85,4 @@ function schematicOf({ config, state }: RenderingSources, name: string): string 
   if (!node) return undefined;
   const own = ownImageOf(config, imageKeyOf(config, node))?.installer;
   return own ?? currentSchematicId(config, state, node.variant);
-}
-
-function textsIn(value: unknown): string[] {
-  if (typeof value === 'string') return [value];
-  return isMapping(value) ? Object.values(value).flatMap(textsIn) : [];
 }

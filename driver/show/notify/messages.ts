@@ -16,13 +16,6 @@ export interface Message {
   at: string;
 }
 
-/** The run up to an event, with that event. */
-export interface RunSoFar {
-  stack: string;
-  started: boolean;
-  events: readonly LoggedEvent[];
-}
-
 type Versions = Pick<RunNode, 'from' | 'to' | 'kubernetes'>;
 
 function moodOf(outcome: RunOutcome): Message['mood'] {
@@ -30,8 +23,12 @@ function moodOf(outcome: RunOutcome): Message['mood'] {
   return outcome === 'unfinished' ? 'bad' : 'warning';
 }
 
-/** Notifications are sent for the start and the end of a run, each finished node and each rollback. */
-export function messageFor(event: LoggedEvent, run: RunSoFar): Message | undefined {
+export function hasStarted(events: readonly LoggedEvent[]): boolean {
+  return events.some(({ type }) => type === 'node.started' || type === 'run.started');
+}
+
+/** Only for the start and the end of a run, each finished node and each rollback. @param events end with this one. */
+export function messageFor(event: LoggedEvent, stack: string, events: readonly LoggedEvent[]): Message | undefined {
   const { at } = event;
   switch (event.type) {
     case 'run.started': {
@@ -44,21 +41,22 @@ export function messageFor(event: LoggedEvent, run: RunSoFar): Message | undefin
     }
     case 'rollback.started':
       return {
-        title: `${run.stack}: rolling back ${event.node}, ${fromTo(event.from, event.to)}`,
+        title: `${stack}: rolling back ${event.node}, ${fromTo(event.from, event.to)}`,
         text: event.why,
         mood: 'warning',
         at,
       };
     case 'node.finished': {
-      const { nodes } = reportOf(run.events);
+      const { nodes } = reportOf(events);
       const ended = nodes.filter(({ outcome }) => outcome !== 'not started' && outcome !== 'under way');
       const changed = isSuccess(event.outcome) ? nodes.find(({ name }) => name === event.node) : undefined;
       const outcome = shownOutcome({ ...changed, outcome: event.outcome });
-      const title = `${run.stack}: ${event.node} ${outcome} in ${duration(event.ms)} (${ended.length}/${nodes.length})`;
+      const title = `${stack}: ${event.node} ${outcome} in ${duration(event.ms)} (${ended.length}/${nodes.length})`;
       return { title, mood: moodOf(event.outcome), at, ...textOf(changed && versionsText(changed), event.message) };
     }
     case 'run.finished':
-      return run.started || event.exitCode !== 0 || event.outcome === 'paused' ? completion(event, run) : undefined;
+      if (!hasStarted(events) && event.exitCode === 0 && event.outcome !== 'paused') return undefined;
+      return completion(event, stack, events);
     default:
       return undefined;
   }
@@ -90,7 +88,7 @@ function estimateText(nodes: RunNode[]): string | undefined {
 }
 
 /** It may be the only message that is read, so it repeats what happened to each node. */
-function completion(event: RunFinishedEvent, { stack, events }: RunSoFar): Message {
+function completion(event: RunFinishedEvent, stack: string, events: readonly LoggedEvent[]): Message {
   const { nodes } = reportOf(events);
   const lines = [...groupedBy(nodes, resultOf)].map(([result, same]) => `${namesOf(same)}: ${result}`);
   const reasons = nodes

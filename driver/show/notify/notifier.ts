@@ -1,7 +1,7 @@
 import type { RunFinishedEvent, LoggedEvent } from '../../run/events';
 import type { RunLog } from '../../run/runLog';
 import { postFor, type Post } from './bodies';
-import { messageFor, type RunSoFar } from './messages';
+import { hasStarted, messageFor } from './messages';
 import { send, type SendOptions } from './send';
 import { TARGET_KINDS, type NotificationTarget } from './targets';
 
@@ -23,18 +23,16 @@ export function isUndelivered(event: LoggedEvent): boolean {
  * or fail a run.
  */
 export class Notifier {
-  private readonly run: RunSoFar;
   private readonly gaveUp = new AbortController();
   /** The end of the last notification to each target. The next one waits for it. */
   private readonly pending = new Map<NotificationTarget, Promise<void>>();
 
   constructor(
     private readonly log: RunLog,
-    stack: string,
+    private readonly stack: string,
     targets: readonly NotificationTarget[],
     private readonly options: Partial<NotifierOptions> = {},
   ) {
-    this.run = { stack, started: false, events: log.events };
     for (const target of targets) this.pending.set(target, Promise.resolve());
     log.listen((event) => this.add(event));
   }
@@ -47,9 +45,8 @@ export class Notifier {
   }
 
   private add(event: LoggedEvent): void {
-    if (event.type === 'node.started' || event.type === 'run.started') this.run.started = true;
-    if (event.type === 'run.finished' && !this.run.started && this.options.isRepeat?.(event)) return;
-    const message = messageFor(event, this.run);
+    if (event.type === 'run.finished' && !hasStarted(this.log.events) && this.options.isRepeat?.(event)) return;
+    const message = messageFor(event, this.stack, this.log.events);
     if (!message) return;
     for (const [target, last] of this.pending) {
       const post = postFor(target, message, event);

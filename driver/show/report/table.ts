@@ -4,7 +4,7 @@ import { wrapped } from '../../../tools/print';
 import { ALL_PHASES, shownPhase, type Phase } from '../../run/phases';
 import { changedReleases, shownOutcome } from '../direction';
 import { fluxTable } from '../flux';
-import { bytesText, duration } from '../../run/format';
+import { bytesText, duration, typedOption } from '../../run/format';
 import { type NodeReport, type ReportFiles, reportOf, type RunReport } from '../../run/runReport';
 import type { LoggedEvent } from '../../run/events';
 import { isSuccess } from '../../run/outcomes';
@@ -100,13 +100,7 @@ export function actorText(actor: NonNullable<RunReport['actor']>): string {
 
 /** Reconstructs the command line. */
 export function commandLine(report: RunReport): string {
-  const text = (value: unknown) => shellWord(typeof value === 'string' ? value : JSON.stringify(value));
-  const flag = (name: string) => `--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
-  const options = Object.entries(report.options).map(([name, value]) => {
-    if (value === true) return flag(name);
-    const words = (Array.isArray(value) ? value : [value]).map(text);
-    return name === 'set' ? words.map((word) => `--set ${word}`).join(' ') : [flag(name), ...words].join(' ');
-  });
+  const options = Object.entries(report.options).flatMap(([name, value]) => typedOption(name, value));
   return ['prox-ops', report.command, ...report.arguments.map(shellWord), ...options].join(' ');
 }
 

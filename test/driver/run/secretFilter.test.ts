@@ -127,7 +127,7 @@ function outputs(directory: string, id: string, filter: SecretFilter, message: s
   const shown: string[] = [];
   log.listen((event) => {
     picture.add(event);
-    const text = messageFor(event, { stack: 'lab', started: true, events: log.events });
+    const text = messageFor(event, 'lab', log.events);
     shown.push(picture.text({ columns: 60, rows: 24 }), eventText(event) ?? '');
     const url = 'http://127.0.0.1/hook';
     if (text) shown.push(...TARGET_KINDS.map((kind) => JSON.stringify(postFor({ kind, url }, text, event))));

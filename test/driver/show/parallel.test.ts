@@ -88,7 +88,7 @@ describe('driver: several workers at the same time', () => {
       assert.match(runReportText(report), /^Up to 2 workers/m);
       assert.match(htmlReport(report, events), /<dt>At a time<\/dt><dd>up to 2 workers<\/dd>/);
       assert.match(stepSummary(events), /up to 2 workers/);
-      const message = messageFor(recorded(runStarted, START), { stack: 'lab', started: false, events: [] });
+      const message = messageFor(recorded(runStarted, START), 'lab', []);
       assert.match(message?.title ?? '', /up to 2 workers/);
       assert.ok(!('parallel' in reportOf([recorded(started(nodesOf(5)), START)])));
     });

@@ -71,7 +71,7 @@ describe('driver/show', () => {
     const out = new PassThrough({ encoding: 'utf8' });
     const steps = new StepLog(out);
     for (const event of events) steps.add(event);
-    const titles = events.map((event) => messageFor(event, { stack: 'lab', started: true, events })?.title);
+    const titles = events.map((event) => messageFor(event, 'lab', events)?.title);
     const texts = [String(out.read()), shown(events).join(), titles.join(), htmlReport(reportOf(events), events)];
     for (const text of texts) assert.deepEqual(text.match(/\w+graded(?= in)/g), ['upgraded', 'downgraded']);
   });

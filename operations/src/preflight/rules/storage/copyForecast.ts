@@ -19,7 +19,7 @@ export interface HostsOfRun {
  * that rebuilds a copy automatically knows only the zones, so its worst choice is assumed.
  */
 export class CopyForecast {
-  /** In the order of the system's `volumes`. */
+  /** In the order of `before`. A volume that loses no copy still has the same list of `copies`. */
   readonly volumes: VolumeCopies[];
   private readonly hosts: Map<string, NodeHost>;
   private readonly zones: Map<string, string | undefined>;
@@ -30,10 +30,11 @@ export class CopyForecast {
 
   constructor(
     private readonly system: StorageSystem,
+    before: readonly VolumeCopies[],
     private readonly snapshot: ClusterSnapshot,
     private readonly run: HostsOfRun,
   ) {
-    this.volumes = (system.volumes?.() ?? []).map((volume) => ({ ...volume }));
+    this.volumes = before.map((volume) => ({ ...volume }));
     this.hosts = new Map(run.before);
     const nodes = valueOf(snapshot.kubernetes)?.nodes ?? [];
     this.zones = new Map(nodes.map(({ metadata }) => [metadata.name, metadata.labels?.[ZONE]]));

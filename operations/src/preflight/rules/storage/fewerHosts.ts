@@ -37,7 +37,8 @@ function volumeFindings(
   snapshot: ClusterSnapshot,
   hosts: HostsOfRun,
 ): Finding[] {
-  const forecast = new CopyForecast(system, snapshot, hosts);
+  const present = system.volumes?.() ?? [];
+  const forecast = new CopyForecast(system, present, snapshot, hosts);
   for (const change of changes) forecast.follow(change);
   const places = (node: string): KeptPlaces => keptOn(node, snapshot);
   const spreadOf = (volume: VolumeCopies, at: NodeHosts): { domains: string[]; isOnOneHost: boolean } => {
@@ -56,7 +57,7 @@ function volumeFindings(
     return spreadOf(alive, hosts.before).domains.length > 1;
   };
   const worse = new Map<string, { volumes: VolumeCopies[]; domains: string[]; mayDiffer: boolean; isLoss: boolean }>();
-  for (const [index, volume] of (system.volumes?.() ?? []).entries()) {
+  for (const [index, volume] of present.entries()) {
     const next = forecast.volumes[index]!;
     const [before, after] = [spreadOf(volume, hosts.before), spreadOf(next, hosts.after)];
     const isFewer = after.domains.length < Math.min(before.domains.length, volume.wanted ?? Infinity);

@@ -39,8 +39,9 @@ describe('copies, counted by host', () => {
 
   async function snapshot() {
     const read = await snapshotOf(world);
-    const volumes = volume ? [volume] : [];
-    systemsOf(read).push({ name: 'Other', copies: () => [], lastCopies: () => [], volumes: () => volumes });
+    // As in the real systems, each call makes new objects.
+    const volumes = () => structuredClone(volume ? [volume] : []);
+    systemsOf(read).push({ name: 'Other', copies: () => [], lastCopies: () => [], volumes });
     return read;
   }
 
@@ -71,6 +72,14 @@ describe('copies, counted by host', () => {
     for (const [node, zone] of Object.entries(HOSTS))
       world.kubernetes.at(`/api/v1/nodes/${node}`).metadata.labels = { [ZONE]: zone };
     assert.deepEqual(await worse([change(world, 'w1')]), []);
+  });
+
+  it('are certain to share a host if one moves there on its data disk, and none is rebuilt', async () => {
+    const copies = ['w1', 'w2'].map((node) => ({ node, place: 'device' as const }));
+    replicated([], { copies, rebuiltOn: ['w1', 'w2', 'w3', 'w4'] });
+    const returning = change(world, 'w1', { dataDisk: { custody: 'held', change: 'return' } });
+    const [message = ''] = await worse([returning], hosts({ w1: 'b' }));
+    assert.match(message, /would lose data if b died, because no other host will have a copy/);
   });
 
   it('stay apart in an evacuation, unless the node on the other host is full', async () => {

@@ -7,7 +7,7 @@ import { readLeaseRecord } from '../lease/leaseRecord.js';
 import { messageOf } from '../runtime/errors.js';
 import { entryOf, STEP } from '../runtime/contract/table.js';
 import { counted } from '../runtime/words.js';
-import { isDiskful, sameName } from '../storage/linstor/rules.js';
+import { diskfulOn } from '../storage/linstor/rules.js';
 
 /** The cluster that a VM may be a node of. */
 export interface AskedCluster {
@@ -58,9 +58,7 @@ async function ask(cluster: AskedCluster, vm: DoomedVm, isConfigured: boolean): 
   const members =
     role === 'controlplane' ? await firstAnswer(cluster.controlPlanes, (one) => talos.etcdMembers(one)) : [];
   if (members.some(({ hostname }) => hostname === name)) return { is: 'member', because: 'it is a member of etcd' };
-  const replicas = ((await linstor?.resources()) ?? []).filter(
-    (one) => sameName(one.node_name, name) && isDiskful(one),
-  );
+  const replicas = diskfulOn((await linstor?.resources()) ?? [], name);
   return replicas.length > 0
     ? { is: 'data', because: `LINSTOR has ${counted(replicas.length, 'replica')} on it` }
     : undefined;

@@ -94,9 +94,10 @@ export function linstorEvacuationFindings(
   settings: Settings,
   apart: readonly string[] = [],
 ): Finding[] {
+  const unplaced = placementTogether(view, [node], guardedPools(settings), apart);
   return [
     ownFlags(view, node),
-    placement(view, node, settings, apart),
+    unplaced.map(([resource, found]) => noTarget(node, resource, found)),
     onlyCopies(view, node, settings),
     snapshotFindings(view, node, settings, apart),
   ].flat();
@@ -130,12 +131,6 @@ function autoDiskful({ props, nodes, groups, definitions, resources }: LinstorVi
     found: listed([...new Set(set)]),
     message: `If a node is away for too long, LINSTOR copies its volumes to the nodes whose pods use them. ${AUTO_DISKFUL} is set to ${named([...new Set(set)])}.`,
   });
-}
-
-function placement(view: LinstorView, node: string, settings: Settings, apart: readonly string[]): Finding[] {
-  return placementTogether(view, [node], guardedPools(settings), apart).map(([resource, found]) =>
-    noTarget(node, resource, found),
-  );
 }
 
 function noTarget(node: string, resource: string, found: string, undo?: WayOut): Finding {

@@ -1,3 +1,4 @@
+import { countBy } from 'es-toolkit/array/countBy';
 import { sumBy } from 'es-toolkit/math/sumBy';
 import type {
   LinstorLayer,
@@ -7,6 +8,7 @@ import type {
   LinstorVolume,
 } from '../../clients/linstor/types.js';
 import { DEAD_MACHINE } from '../../runtime/findings/runbooks.js';
+import { KIB } from '../../runtime/sizes.js';
 
 /** LINSTOR's names are case-insensitive, and some of its properties have them in capitals. */
 export function sameName(a: string, b: string): boolean {
@@ -37,8 +39,13 @@ export function isDiskful(resource: LinstorResource): boolean {
   return !hasFlag(resource, 'DISKLESS', 'DRBD_DISKLESS', 'TIE_BREAKER');
 }
 
+/** Also the diskless ones. */
+export function resourcesOn(resources: LinstorResource[], node: string): LinstorResource[] {
+  return resources.filter((replica) => sameName(replica.node_name, node));
+}
+
 export function diskfulOn(resources: LinstorResource[], node: string): LinstorResource[] {
-  return resources.filter((replica) => sameName(replica.node_name, node) && isDiskful(replica));
+  return resourcesOn(resources, node).filter(isDiskful);
 }
 
 export function diskfulOf(resources: LinstorResource[], resource: string): LinstorResource[] {
@@ -187,8 +194,7 @@ export function leftToSync(resources: LinstorResource[]): Record<string, number>
 
 /** The size of a replica in bytes. */
 export function sizeOf(resource: LinstorResource): number {
-  const kib = sumBy(resource.volumes ?? [], volumeKib);
-  return kib * 1024;
+  return sumBy(resource.volumes ?? [], volumeKib) * KIB;
 }
 
 /** The allocated size; for thick volumes, that is the full size. Some kinds report it only in their layers. */
@@ -201,9 +207,7 @@ function volumeKib(volume: LinstorVolume): number {
 
 /** Number of diskful replicas by resource. */
 export function placeCounts(resources: LinstorResource[]): Record<string, number> {
-  const counts: Record<string, number> = {};
-  for (const { name } of resources.filter(isDiskful)) counts[name] = (counts[name] ?? 0) + 1;
-  return counts;
+  return countBy(resources.filter(isDiskful), ({ name }) => name);
 }
 
 /**

@@ -7,7 +7,7 @@ import {
   isLeftover,
   placeCounts,
   replicasToMove,
-  sameName,
+  resourcesOn,
 } from '../../storage/linstor/rules.js';
 import { copySnapshots, dropSnapshots } from './snapshots.js';
 import { guardedPools } from '../../runtime/contract/settings.js';
@@ -17,7 +17,7 @@ import type { Step } from '../../step/step.js';
 import { LINSTOR, LinstorSystem } from '../../storage/linstor/linstor.js';
 import { EvacuationWatch, requestEvacuation } from './evacuationWatch.js';
 import { keptSystems } from '../keptStorage.js';
-import { errorsOf, waitForLinstor, LINSTOR_POLL, callController, refuseEvicted } from './guard.js';
+import { errorsOf, waitForLinstor, LINSTOR_POLL, callController, refuseEvicted, waitForEvacuation } from './guard.js';
 import { closeToReplicas } from './target.js';
 import { waitUntilSettled } from './join.js';
 import { batchOf } from '../../step/batch.js';
@@ -58,7 +58,8 @@ export async function evacuateNode(step: Step): Promise<void> {
   // Trust the lease, not the flag: the Piraeus operator clears the flag of an online node while LINSTOR keeps evacuating.
   if (progress.evacuated) step.report('this rollout already started the evacuation: resuming');
   else await startEvacuation(step, linstor, view, node);
-  await waitUntilEvacuated(step, linstor);
+  const watch = new EvacuationWatch(step, linstor, (await requireLease(step)).progress.places);
+  await waitForEvacuation(step, 'The evacuation did not finish', () => watch.look());
   await waitUntilSettled(step, linstor, 'after the evacuation');
   await dropSnapshots(step, linstor);
   if (batchOf(step).length > 0) await assertNothingLeft(step, linstor);
@@ -73,7 +74,7 @@ export async function evacuateNode(step: Step): Promise<void> {
  */
 async function assertNothingLeft(step: Step, linstor: Linstor): Promise<void> {
   const resources = await callController(step, () => linstor.resources());
-  const left = resources.filter(({ node_name }) => sameName(node_name, step.node.name)).map(({ name }) => name);
+  const left = resourcesOn(resources, step.node.name).map(({ name }) => name);
   if (left.length === 0) return;
   throw new PreconditionFailed({
     message: `It cannot be replaced in a batch, because LINSTOR still has ${named(left)} on it.`,
@@ -128,9 +129,7 @@ async function refuseUnplaced(step: Step, linstor: Linstor, entries: LinstorEntr
   const [nodes, resources] = await callController(step, () => Promise.all([linstor.nodes(), linstor.resources()]));
   const pools = guardedPools(step.settings);
   const guarded = replicasToMove({ nodes, resources }, step.node.name, pools).map(({ name }) => name);
-  const unguarded = resources.filter(
-    ({ node_name, name }) => sameName(node_name, step.node.name) && !guarded.includes(name),
-  );
+  const unguarded = resourcesOn(resources, step.node.name).filter(({ name }) => !guarded.includes(name));
   const serious = staying.filter((entry) => !unguarded.some(({ name }) => entry.message.includes(`'${name}'`)));
   if (serious.length > 0)
     throw new PreconditionFailed({
@@ -142,23 +141,9 @@ async function refuseUnplaced(step: Step, linstor: Linstor, entries: LinstorEntr
 async function waitUntilUnused(step: Step, linstor: Linstor): Promise<void> {
   const timeout = Math.min(RELEASE_TIMEOUT, step.settings.linstorEvacuationTimeout);
   const look = async (): Promise<PollResult<void>> => {
-    const used = (await linstor.resources()).filter(
-      (found) => sameName(found.node_name, step.node.name) && found.state?.in_use,
-    );
+    const used = resourcesOn(await linstor.resources(), step.node.name).filter(({ state }) => state?.in_use);
     if (used.length === 0) return { done: undefined };
     return { waiting: `the node still uses ${named(used.map(({ name }) => name))}` };
   };
   await waitForLinstor(step, { failure: 'The drained node did not release its replicas', timeout, look });
-}
-
-async function waitUntilEvacuated(step: Step, linstor: Linstor): Promise<void> {
-  const { progress } = await requireLease(step);
-  const watch = new EvacuationWatch(step, linstor, progress.places);
-  await waitForLinstor(step, {
-    failure: 'The evacuation did not finish',
-    setting: 'linstor.evacuationTimeout',
-    timeout: step.settings.linstorEvacuationTimeout,
-    endsAfterCtrlC: true,
-    look: () => watch.look(),
-  });
 }

@@ -4,7 +4,7 @@ import { PreconditionFailed } from '../../runtime/errors.js';
 import type { PollResult } from '../../runtime/time/waiting.js';
 import { ended, named } from '../../runtime/words.js';
 import { expectWithin, type Step } from '../../step/step.js';
-import { isDiskful, sameName } from '../../storage/linstor/rules.js';
+import { diskfulOn } from '../../storage/linstor/rules.js';
 import { callController, guardedLinstor, LINSTOR_POLL } from './guard.js';
 
 /** Seconds for LINSTOR to notice that a satellite is gone. */
@@ -33,7 +33,7 @@ export async function forgetSatellite(
 /** `linstor node lost` removes a node with all its replicas, even last copies, and does not warn. */
 export async function refuseReplicas(step: Step, linstor: Linstor): Promise<void> {
   const resources = await callController(step, () => linstor.resources());
-  const held = resources.filter((resource) => sameName(resource.node_name, step.node.name) && isDiskful(resource));
+  const held = diskfulOn(resources, step.node.name);
   if (held.length === 0) return;
   const message = `The LINSTOR node ${step.node.name} still has a replica of ${named(held.map(({ name }) => name))}.`;
   const fix = `check that other nodes have enough replicas, then run: linstor node lost ${step.node.name}`;

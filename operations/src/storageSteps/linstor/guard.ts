@@ -59,8 +59,14 @@ export function waitForLinstor<T>(step: Step, { look, ...deadline }: TimedWait<T
   return expectWithin(step, { ...deadline, every: LINSTOR_POLL, look: toleratingNoAnswer(step, look) });
 }
 
+/** The same for a part of an evacuation, which may take hours. */
+export function waitForEvacuation<T>(step: Step, failure: string, look: () => Promise<PollResult<T>>): Promise<T> {
+  const timeout = step.settings.linstorEvacuationTimeout;
+  return waitForLinstor(step, { failure, setting: 'linstor.evacuationTimeout', timeout, endsAfterCtrlC: true, look });
+}
+
 /** For one wait. The result throws PreconditionFailed when the controller has not answered for the reach timeout. */
-export function toleratingNoAnswer<T>(step: Step, look: () => Promise<PollResult<T>>): () => Promise<PollResult<T>> {
+function toleratingNoAnswer<T>(step: Step, look: () => Promise<PollResult<T>>): () => Promise<PollResult<T>> {
   const { clock } = step.ctx;
   let since: number | undefined;
   return async () => {

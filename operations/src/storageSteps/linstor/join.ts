@@ -72,11 +72,12 @@ export async function rejoinLinstor(step: Step, pendingRestore: boolean): Promis
     step.report('someone else has asked LINSTOR to evacuate the node, and that continues');
   if (!progress) return { linstor: 'online' };
   if (flagged && progress.evacuated) await restoreNode(step, linstor);
-  if (!hasDroppedDisk) await waitForPools(step, linstor);
+  const kept = progress.keeps?.includes(LINSTOR) === true;
+  if (!hasDroppedDisk) await waitForPools(step, linstor, kept);
   await openToReplicas(step, linstor, node);
   await replaceLostReplicas(step, linstor, progress.places);
   await returnTieBreakers(step, linstor);
-  if (progress.keeps?.includes(LINSTOR)) {
+  if (kept) {
     await assertReplicaCounts(step, linstor, progress.places);
     step.report('its data disk is back: the replicas receive what has changed');
     return { linstor: 'online, with its data' };

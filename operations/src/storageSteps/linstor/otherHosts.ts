@@ -11,7 +11,7 @@ import { nodesWithPoolFor, readView, wantedPlaces, type LinstorView } from '../.
 import { diskfulOf, diskfulOn, hasFlag, isDrbd, isUpToDate, LEAVING, leftToSync } from '../../storage/linstor/rules.js';
 import { readNodeHosts } from '../../vm/nodeHosts.js';
 import { holdSettings } from '../storageSettings.js';
-import { errorsOf, callController, waitForLinstor } from './guard.js';
+import { errorsOf, callController, waitForEvacuation } from './guard.js';
 
 /*
  * LINSTOR does not know which nodes share a host, and an evacuation takes only one list of targets for all of its volumes. So
@@ -96,18 +96,12 @@ async function placeAmong(
 
 /** Before that, an evacuation would make one more replica. */
 function waitUntilCopied(step: Step, linstor: Linstor, resources: string[]): Promise<void> {
-  return waitForLinstor<void>(step, {
-    failure: 'The evacuation did not finish',
-    setting: 'linstor.evacuationTimeout',
-    timeout: step.settings.linstorEvacuationTimeout,
-    endsAfterCtrlC: true,
-    look: async () => {
-      const replicas = (await linstor.resources()).filter(
-        ({ name, node_name: node }) => resources.includes(name) && node !== step.node.name,
-      );
-      const open = resources.filter((name) => !diskfulOf(replicas, name).every(isUpToDate));
-      if (open.length === 0) return { done: undefined };
-      return { waiting: `LINSTOR still copies ${listed(open)}`, left: leftToSync(replicas) };
-    },
+  return waitForEvacuation<void>(step, 'The evacuation did not finish', async () => {
+    const replicas = (await linstor.resources()).filter(
+      ({ name, node_name: node }) => resources.includes(name) && node !== step.node.name,
+    );
+    const open = resources.filter((name) => !diskfulOf(replicas, name).every(isUpToDate));
+    if (open.length === 0) return { done: undefined };
+    return { waiting: `LINSTOR still copies ${listed(open)}`, left: leftToSync(replicas) };
   });
 }

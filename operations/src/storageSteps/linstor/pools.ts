@@ -1,21 +1,19 @@
 import { answerText, type Linstor } from '../../clients/linstor/client.js';
 import type { LinstorPool } from '../../clients/linstor/types.js';
 import { sameName } from '../../storage/linstor/rules.js';
-import { PreconditionFailed } from '../../runtime/errors.js';
-import type { PollResult, WaitTimeout } from '../../runtime/time/waiting.js';
-import { waitFor, type Step } from '../../step/step.js';
-import { LINSTOR } from '../../storage/linstor/linstor.js';
-import { errorsOf, LINSTOR_POLL, toleratingNoAnswer } from './guard.js';
+import type { PollResult } from '../../runtime/time/waiting.js';
+import type { Step } from '../../step/step.js';
+import { errorsOf, waitForLinstor } from './guard.js';
 import { fenced, requireLease, recordProgress } from '../../lease/rolloutLease.js';
-import { named, ended } from '../../runtime/words.js';
+import { named } from '../../runtime/words.js';
 
 /**
  * Waits until the storage pools of a replaced node have capacity. Its new disks are blank, but LINSTOR still lists the
  * old pools. The Piraeus operator creates a volume group only if LINSTOR has no such pool, so the empty entry of a pool
  * that it manages is deleted first. On a kept data disk the pool exists: without capacity, the disk is missing.
- * @throws PreconditionFailed when a pool stays without capacity.
+ * @param kept the pools are on a kept data disk. @throws PreconditionFailed when a pool stays without capacity.
  */
-export async function waitForPools(step: Step, linstor: Linstor): Promise<void> {
+export async function waitForPools(step: Step, linstor: Linstor, kept: boolean): Promise<void> {
   const deleted = new Set<string>();
   const look = async (): Promise<PollResult<void>> => {
     const pools = (await linstor.pools()).filter(
@@ -23,7 +21,6 @@ export async function waitForPools(step: Step, linstor: Linstor): Promise<void> 
     );
     const empty = pools.filter(({ total_capacity: total }) => total === 0);
     const { progress } = await requireLease(step);
-    const kept = progress.keeps?.includes(LINSTOR) === true;
     for (const pool of empty.filter((pool) => !kept && isManaged(pool) && !deleted.has(pool.storage_pool_name))) {
       deleted.add(pool.storage_pool_name);
       await deleteEmptyPool(step, linstor, pool.storage_pool_name);
@@ -33,21 +30,14 @@ export async function waitForPools(step: Step, linstor: Linstor): Promise<void> 
     const missing = [...expected].filter((name) => !usable.includes(name));
     return missing.length === 0 ? { done: undefined } : { waiting: `LINSTOR shows no capacity for ${named(missing)}` };
   };
-  const onTimeout = async ({ waiting, seconds }: WaitTimeout): Promise<never> => {
-    const { progress } = await requireLease(step);
-    const { name, address } = step.node;
-    const repair =
-      `look at its disks: talosctl --nodes ${address} get disks\nLinux can exchange the names /dev/sda and /dev/sdb: then ` +
-      'restart the VM. Otherwise correct source.hostDevices in the LinstorSatelliteConfiguration, or, without the Piraeus ' +
-      'operator, create the pool in LINSTOR';
-    const fix = progress.keeps?.includes(LINSTOR)
-      ? `check that the data disk of ${name} is attached to its VM`
-      : repair;
-    const message = `The storage pools of ${name} were not usable within ${seconds} s: ${ended(waiting)}`;
-    throw new PreconditionFailed({ message, remedy: { fix } });
-  };
-  const timeout = step.settings.linstorSettleTimeout;
-  await waitFor(step, { timeout, every: LINSTOR_POLL, look: toleratingNoAnswer(step, look), onTimeout });
+  const { name, address } = step.node;
+  const repair =
+    `look at its disks: talosctl --nodes ${address} get disks\nLinux can exchange the names /dev/sda and /dev/sdb: then ` +
+    'restart the VM. Otherwise correct source.hostDevices in the LinstorSatelliteConfiguration, or, without the Piraeus ' +
+    'operator, create the pool in LINSTOR';
+  const fix = kept ? `check that the data disk of ${name} is attached to its VM` : repair;
+  const failure = `The storage pools of ${name} were not usable`;
+  await waitForLinstor(step, { failure, timeout: step.settings.linstorSettleTimeout, look, remedy: () => ({ fix }) });
 }
 
 async function deleteEmptyPool(step: Step, linstor: Linstor, pool: string): Promise<void> {

@@ -25,7 +25,7 @@ import {
   type SnapshotCopy,
 } from '../../storage/linstor/snapshots.js';
 import { holdSettings } from '../storageSettings.js';
-import { errorsOf, callController, waitForLinstor } from './guard.js';
+import { errorsOf, callController, waitForEvacuation } from './guard.js';
 import { refuseBlockers } from '../../runtime/findings/finding.js';
 import { snapshotFindings } from '../../storage/linstor/snapshotFindings.js';
 
@@ -107,17 +107,11 @@ export async function dropSnapshots(step: Step, linstor: Linstor): Promise<void>
 
 /** Waits until neither a snapshot of the node nor a replica of their volumes is being copied. */
 function atRest(step: Step, linstor: Linstor): Promise<LinstorView> {
-  return waitForLinstor<LinstorView>(step, {
-    failure: 'The snapshots were not copied',
-    setting: 'linstor.evacuationTimeout',
-    timeout: step.settings.linstorEvacuationTimeout,
-    endsAfterCtrlC: true,
-    look: async () => {
-      const view = await readView(linstor);
-      const own = snapshotsOn(view.snapshots, step.node.name);
-      const replicas = view.resources.filter(({ name }) => own.some(({ resource_name: of }) => of === name));
-      const busy = [...own.filter(isInTransit).map(snapshotName), ...unsettled(replicas, batchOf(step))];
-      return busy.length === 0 ? { done: view } : { waiting: `LINSTOR still copies ${listed(busy, 3)}` };
-    },
+  return waitForEvacuation<LinstorView>(step, 'The snapshots were not copied', async () => {
+    const view = await readView(linstor);
+    const own = snapshotsOn(view.snapshots, step.node.name);
+    const replicas = view.resources.filter(({ name }) => own.some(({ resource_name: of }) => of === name));
+    const busy = [...own.filter(isInTransit).map(snapshotName), ...unsettled(replicas, batchOf(step))];
+    return busy.length === 0 ? { done: view } : { waiting: `LINSTOR still copies ${listed(busy, 3)}` };
   });
 }

@@ -1,7 +1,7 @@
 import { packagePath } from '../runtime/files/packagePath';
 import type { V1Node } from '@kubernetes/client-node';
 import type { Clock } from '../runtime/contract/contract.js';
-import { until } from '../runtime/time/waiting.js';
+import { until, type PollResult } from '../runtime/time/waiting.js';
 import type { FirstRelease } from './firstRelease.js';
 import { retry } from '../runtime/time/retry.js';
 import { realClock } from '../runtime/time/clock.js';
@@ -74,12 +74,9 @@ export async function runningGitOps(
 
 /** Gives a CNI that was just installed the time to start. @param timeout in seconds. After it, this returns, too. */
 export async function awaitReadyNode(contents: ClusterContents, clock: Clock, timeout: number): Promise<void> {
-  await until({
-    ...{ clock, signal: new AbortController().signal, timeout: timeout * 1000, every: 5000 },
-    look: async () =>
-      (await contents.nodes()).some(isReady) ? { done: undefined } : { waiting: 'no node is Ready yet' },
-    onTimeout: () => undefined,
-  });
+  const look = async (): Promise<PollResult<void>> =>
+    (await contents.nodes()).some(isReady) ? { done: undefined } : { waiting: 'no node is Ready yet' };
+  await until({ clock, timeout: timeout * 1000, every: 5000, look, onTimeout: () => undefined });
 }
 
 export function isReady({ status }: V1Node): boolean {

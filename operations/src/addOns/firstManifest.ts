@@ -37,7 +37,6 @@ export async function applyManifest(
   objects: ManifestObject[],
   { clock, timeout }: { clock: Clock; timeout: number },
 ): Promise<void> {
-  const { signal } = new AbortController();
   for (const object of objects) {
     const refuse = (why: string): never => {
       throw new Error(`Kubernetes did not accept the ${object.kind} ${object.metadata.name}: ${why}`);
@@ -52,7 +51,7 @@ export async function applyManifest(
       return status === 404 || status === 429 || status >= 500 ? { waiting: why } : refuse(why);
     };
     const onTimeout = ({ waiting }: { waiting: string }): never => refuse(waiting);
-    await until({ clock, signal, timeout: timeout * 1000, every: LOOK_EVERY, look, onTimeout });
+    await until({ clock, timeout: timeout * 1000, every: LOOK_EVERY, look, onTimeout });
   }
 }
 

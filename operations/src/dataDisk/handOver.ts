@@ -162,17 +162,11 @@ export async function refuseSharedDisk(api: Api, rows: ProxmoxRow[], user: DiskU
  * and of one that the VM still owns.
  */
 export async function handOverProblem(api: Api, user: DiskUser): Promise<PreconditionFailed | undefined> {
-  for (const disk of eachDisk(user)) {
-    const problem = await problemOfDisk(api, disk);
-    if (problem) return problem;
-  }
-  return undefined;
-}
-
-async function problemOfDisk(api: Api, user: DiskUser): Promise<PreconditionFailed | undefined> {
   try {
-    const present = await readPresent(api, user);
-    if (present.custody.is !== 'none') await check(api, user, present);
+    for (const disk of eachDisk(user)) {
+      const present = await readPresent(api, disk);
+      if (present.custody.is !== 'none') await check(api, disk, present);
+    }
     return undefined;
   } catch (error) {
     if (error instanceof PreconditionFailed) return error;
@@ -286,9 +280,10 @@ function refuseDroppedDisks({ config, rows }: Present, user: DiskUser): void {
  * Call for a VM whose disks no next VM gets. Storage systems and volumes of the cluster are checked, but nothing there
  * shows the data of a detached disk. @throws PreconditionFailed.
  */
-export async function refuseDetachedDisks(api: Api, { vmId, host }: DiskUser): Promise<void> {
-  await refusePendingDetach(api, { host, vmId });
-  const config = await readConfig(api, { host, vmId });
+export async function refuseDetachedDisks(api: Api, user: DiskUser): Promise<void> {
+  const { vmId } = user;
+  await refusePendingDetach(api, user);
+  const config = await readConfig(api, user);
   const found = Object.keys(config).filter(
     (key) => key.startsWith('unused') && volumeOwnerId(fileIn(config[key])) === vmId,
   );
@@ -303,18 +298,16 @@ export async function refuseDetachedDisks(api: Api, { vmId, host }: DiskUser): P
 }
 
 /** A disk that could not be unplugged is missing from the configuration, until a stop of the VM makes it an unused disk. */
-export async function readPendingDetaches(
-  api: Api,
-  { vmId, host }: Pick<DiskUser, 'vmId' | 'host'>,
-): Promise<string[]> {
-  return (await readPending(api, { host, vmId }))
+export async function readPendingDetaches(api: Api, user: DiskUser): Promise<string[]> {
+  return (await readPending(api, user))
     .filter(({ key, value }) => ATTACHED.test(key) && !String(value).includes('media=cdrom'))
-    .filter(({ value, pending }) => volumeOwnerId(fileIn(value)) === vmId && fileIn(pending) !== fileIn(value))
+    .filter(({ value, pending }) => volumeOwnerId(fileIn(value)) === user.vmId && fileIn(pending) !== fileIn(value))
     .map(({ key, value }) => `${key} (${fileIn(value)})`);
 }
 
-async function refusePendingDetach(api: Api, { vmId, host }: Pick<DiskUser, 'vmId' | 'host'>): Promise<void> {
-  const disks = await readPendingDetaches(api, { host, vmId });
+async function refusePendingDetach(api: Api, user: DiskUser): Promise<void> {
+  const { vmId, host } = user;
+  const disks = await readPendingDetaches(api, user);
   if (disks.length === 0) return;
   throw new PreconditionFailed({
     message: `VM ${vmId} is not deleted while it still uses ${named(disks)}, whose detach waits for a restart of that VM.`,

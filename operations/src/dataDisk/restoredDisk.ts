@@ -88,7 +88,12 @@ export async function checkRestoredDisk(api: Api, given: RestoredDisk): Promise<
   }
   // A node whose disk neither the state nor a holder has takes the name that the restored disk gets.
   const target = disk.recorded ?? held ?? volumeAfterMove(restored, holder?.vmid ?? holderId(disk.vmId, disk.slot));
-  refuseOtherStorage(disk, restored, target);
+  // A volume keeps its storage and its format when it is renamed.
+  if (!isAlike(restored, target))
+    throw new PreconditionFailed({
+      message: `${restored} cannot become ${target}, the data disk of ${disk.node}.`,
+      remedy: `move ${keyOf(disk)} of VM ${disk.from} to the same storage and format (Disk Action, Move Storage)`,
+    });
   await refuseSharedDisk(api, rows, disk, target);
   if (vm) await refuseSnapshots(api, { ...disk, host: vm.node }, target);
   return { ...exchange, restored };
@@ -140,15 +145,6 @@ async function requireStoppedVmOfNode(api: Api, row: ProxmoxRow, disk: RestoredD
       message: `VM ${row.vmid} must be off, but it is ${status}.`,
       remedy: `on ${row.node}: qm shutdown ${row.vmid}`,
     });
-}
-
-/** A volume keeps its storage and its format when it is renamed. */
-function refuseOtherStorage(disk: RestoredDisk, restored: string, target: string): void {
-  if (isAlike(restored, target)) return;
-  throw new PreconditionFailed({
-    message: `${restored} cannot become ${target}, the data disk of ${disk.node}.`,
-    remedy: `move ${keyOf(disk)} of VM ${disk.from} to the same storage and format (Disk Action, Move Storage)`,
-  });
 }
 
 /** Gives the disk to the node. Deletes no data, and is safe to repeat. @returns the volume. @throws PreconditionFailed. */

@@ -1,3 +1,4 @@
+import { groupBy } from 'es-toolkit/array/groupBy';
 import type { CephCheck } from '../clients/proxmox/ceph.js';
 
 /*
@@ -230,12 +231,8 @@ export function stopsClients({ code, message, isError }: ReportedCode): boolean 
 
 /** What cures these codes, as a clause. Codes with the same cure are named together. */
 export function curesOf(reported: readonly ReportedCode[]): string {
-  const byCure = new Map<string, string[]>();
-  for (const { code } of reported) {
-    const { cure } = meaningOf(code);
-    byCure.set(cure, [...(byCure.get(cure) ?? []), code]);
-  }
-  return [...byCure].map(([cure, codes]) => `for ${codes.join(' and ')}, ${cure}`).join('; ');
+  const byCure = Object.entries(groupBy(reported, ({ code }) => meaningOf(code).cure));
+  return byCure.map(([cure, same]) => `for ${same.map(({ code }) => code).join(' and ')}, ${cure}`).join('; ');
 }
 
 /** What the owner does about these codes, as sentences. It is to wait only if all of them end without help. */

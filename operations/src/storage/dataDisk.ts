@@ -30,11 +30,6 @@ export interface SeenDisk extends KeptPlaces {
   contents: string[];
 }
 
-/** Directories on the node's data disk. @throws TalosError when the machine does not answer. */
-export async function dataDiskPaths(talos: Pick<Talos, 'volumes'>, address: string): Promise<string[]> {
-  return keptPlaces(await talos.volumes(address)).paths;
-}
-
 /** @throws TalosError when the machine does not answer. */
 export async function readKeptPlaces(
   talos: Pick<Talos, 'volumes' | 'loopPools'>,

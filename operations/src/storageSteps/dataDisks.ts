@@ -1,3 +1,4 @@
+import { omit } from 'es-toolkit/object/omit';
 import { readConfig } from '../clients/proxmox/reads.js';
 import { TalosError } from '../clients/talos.js';
 import type { TalosVolume } from '../clients/talosOutput.js';
@@ -11,7 +12,7 @@ import {
   reattachAndStart,
   usesDataDisk,
 } from '../dataDisk/handOver.js';
-import { attachedVolume, type DataDiskOrder, type DiskUser } from '../dataDisk/holder.js';
+import { attachedVolume, type DataDiskOrder } from '../dataDisk/holder.js';
 import { checkSaving, readDataDisks, refuseOwnedDisk, saveDataDisks } from '../dataDisk/ownedDisk.js';
 import { onError, PreconditionFailed } from '../runtime/errors.js';
 import { notResponding, type PollResult, type WaitTimeout } from '../runtime/time/waiting.js';
@@ -101,14 +102,11 @@ async function refuseLostDisks(step: Step): Promise<void> {
   if (step.ctx.wantsDataDisk) for (const disk of eachDisk(userOf(step))) await refuseOwnedDisk(writer, disk);
 }
 
-/** The data disks that had a holder when the node joined. */
-function heldDisks(step: Step): (DiskUser & { slot: number })[] {
-  return recordedCustody(step.node) === 'held' ? eachDisk(userOf(step, step.node)) : [];
-}
-
 /** Call while the VM is off for a restart. A disk that cannot go to its holder stays as it is: the node must return. */
 export async function protectDataDisks(step: Step): Promise<void> {
-  for (const disk of heldDisks(step))
+  // This is only for data disks that had a holder when the node joined.
+  if (recordedCustody(step.node) !== 'held') return;
+  for (const disk of eachDisk(userOf(step, step.node)))
     await protectDisk(step.session.proxmox.writer, disk, step.report).catch(
       onError([PreconditionFailed], ({ message }) => step.report(`its data disk is not protected: ${message}`)),
     );
@@ -117,10 +115,7 @@ export async function protectDataDisks(step: Step): Promise<void> {
 /** Call before `releaseDataDisk`. From then on, only Proxmox knows whether the machine runs with its disk. */
 export async function noteShutdown(step: Step): Promise<void> {
   const { dataDisk } = (await requireLease(step)).progress;
-  if (!dataDisk) return;
-  const seen = { ...dataDisk };
-  delete seen.boot;
-  await recordProgress(step, { dataDisk: seen });
+  if (dataDisk) await recordProgress(step, { dataDisk: omit(dataDisk, ['boot']) });
 }
 
 /**

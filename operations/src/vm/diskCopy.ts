@@ -1,7 +1,7 @@
 import { hasAbandonedLock, isBeingCreated } from '../clients/proxmox/creationTasks.js';
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { sizeIn, tagsIn } from '../clients/proxmox/options.js';
-import { guestPath, readConfig, readStorages, type GuestConfig, type GuestPlace } from '../clients/proxmox/reads.js';
+import { guestPath, readConfig, readStorages, type GuestConfig } from '../clients/proxmox/reads.js';
 import type { Api } from '../dataDisk/holder.js';
 import { ownershipTagsIn, withOwnershipTag } from '../clients/proxmox/ownershipTag.js';
 import { AWAITS_DISK } from '../deletion/check.js';
@@ -52,7 +52,8 @@ export async function hasRoomForCopy(api: Api, { host, templateVmId, disk }: VmA
 
 /** Replaces an earlier copy, which may be of another release. @throws Error, also if another guest has the id. */
 export async function makeCopy(api: Api, { name, vmId, host, templateVmId }: VmAwaitingDisk): Promise<ProxmoxRow> {
-  const owner = await ownerOfTemplate(api, { host, vmId: templateVmId });
+  const source = await readConfig(api, { host, vmId: templateVmId });
+  const owner = ownershipTagsIn(tagsIn(source.tags))[0]?.owner;
   await removeCopy(api, vmId, await machines(api), owner);
   const copy = { vmid: copyId(vmId), node: host, type: 'qemu' };
   const order = { newid: String(copy.vmid), full: '1', name: `${name}-next-disk`, description: descriptionFor(vmId) };
@@ -63,10 +64,6 @@ export async function makeCopy(api: Api, { name, vmId, host, templateVmId }: VmA
   const tags = withOwnershipTag([AWAITS_DISK], owner, copy.vmid).join(';');
   await api.call('PUT', `${guestPath(copy)}/config?tags=${encodeURIComponent(tags)}`);
   return copy;
-}
-
-async function ownerOfTemplate(api: Api, template: GuestPlace): Promise<string | undefined> {
-  return ownershipTagsIn(tagsIn((await readConfig(api, template)).tags))[0]?.owner;
 }
 
 /** The copy for a VM, if there is one, once no backup locks it. */

@@ -2,9 +2,7 @@ import { optionParts } from '../clients/proxmox/options.js';
 import { guestPath, readConfig } from '../clients/proxmox/reads.js';
 import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import type { GuardedVm } from './vmGuard.js';
-
-/** What Proxmox uses for a disk without the option, and what the provider writes for it. */
-const DEFAULT_AIO = 'io_uring';
+import { DEFAULT_AIO } from '../clients/diskSlots.js';
 
 /**
  * Call right before a disk of a running VM grows. The provider takes a missing `aio` for a change that needs a restart, and then

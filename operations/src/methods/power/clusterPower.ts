@@ -97,21 +97,8 @@ export class ClusterPower implements ChangeMethod {
     return new ClusterPower({ ...this.options, nodes: this.options.nodes.filter(({ name }) => !names.includes(name)) });
   }
 
-  /** For a rollout unit, the change is the shutdown, and joining or restoring is the start. */
-  change(): Promise<void> {
-    return this.shutDown();
-  }
-
-  join(): Promise<void> {
-    return this.start();
-  }
-
-  restore(): Promise<void> {
-    return this.start();
-  }
-
-  /** Workers first, then control planes. */
-  private async shutDown(): Promise<void> {
+  /** Shuts the cluster down: workers first, then control planes. */
+  async change(): Promise<void> {
     const { clock, deadline } = this.options;
     const now = clock.elapsed();
     const [workers, controlPlanes] = [this.of('worker'), this.of('controlplane')];
@@ -146,7 +133,7 @@ export class ClusterPower implements ChangeMethod {
   }
 
   /** Starts all VMs, and waits until the cluster is healthy. */
-  private async start(): Promise<void> {
+  async join(): Promise<void> {
     const { inputs, stepOptions } = this.options;
     await this.startVms();
     refuseUnfinished(await this.leaseOnceApiAnswers());
@@ -157,6 +144,10 @@ export class ClusterPower implements ChangeMethod {
       if (await steps.withoutLease('start', isUnregistered)) await steps.underLease('start', registerAgain);
     for (const steps of all) await steps.join(stepsFor('machine'));
     await all[0]?.withoutLease('health', (step) => this.expectHealthy(step));
+  }
+
+  restore(): Promise<void> {
+    return this.join();
   }
 
   inspect(): Promise<ChangeProgress> {

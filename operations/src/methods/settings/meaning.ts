@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { xorWith } from 'es-toolkit/array/xorWith';
 import { parseBytes, isEmpty, isMapping, secondsOf, valueAt } from '../../runtime/values.js';
 import { areSameSubnets } from './subnets.js';
 
@@ -23,10 +24,6 @@ export function meansTheSame(key: string, before: unknown, after: unknown): bool
   if (SIZES.test(key)) return parseBytes(before) > 0 && parseBytes(before) === parseBytes(after);
   if (DURATIONS.test(key)) return (secondsOf(String(before)) ?? NaN) === secondsOf(String(after));
   if (SETS.test(key) && Array.isArray(before) && Array.isArray(after))
-    return isWithin(before, after) && isWithin(after, before);
+    return xorWith(before, after, isDeepStrictEqual).length === 0;
   return SELECTS_ADDRESSES.test(key) && areSameSubnets(before, after);
-}
-
-function isWithin(some: unknown[], all: unknown[]): boolean {
-  return some.every((one) => all.some((other) => isDeepStrictEqual(one, other)));
 }

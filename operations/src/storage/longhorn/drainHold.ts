@@ -63,7 +63,7 @@ function heldByReplica(one: ReplicaFate, name: string, policy: string, replicas:
   if (one.fate === 'moves') return [{ ...copying, text: `is moving the replica of ${name}`, copies: one.copies }];
   if (!isDueToMove(one) && replicas.isAttached(volume) && replicas.lacksReplicas(volume) && replicas.willGrow(volume))
     return [{ ...copying, text: `is rebuilding a second replica of ${name}`, copies: 1 }];
-  const { cause, fix } = describeBlock(one.why, name);
+  const [cause, fix] = describeBlock(one.why, name);
   return [{ volume, text: `keeps the node (${policy}), because ${cause}`, state: 'stuck', copies: 1, fix }];
 }
 

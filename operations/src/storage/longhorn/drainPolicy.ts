@@ -82,14 +82,9 @@ export function predictLonghornDrain(
   return { policy, overridesPolicy, isKept, guardsLastReplicas, fates: overridesPolicy ? under(policy) : fates };
 }
 
-/** Whether Longhorn copies replicas away from a cordoned node with this value. */
-export function movesReplicas(value: string | undefined): boolean {
-  return POLICIES[policyOf(value)].moves !== 'none';
-}
-
-/** Whether it copies all of them. */
-export function movesAll(value: string | undefined): boolean {
-  return POLICIES[policyOf(value)].moves === 'all';
+/** The replicas that Longhorn copies away from a cordoned node with this value. */
+export function replicasMovedBy(value: string | undefined): 'none' | 'last' | 'all' {
+  return POLICIES[policyOf(value)].moves;
 }
 
 /** Whether the replica is gone when the drain ends. If it cannot move, the drain does not end. */

@@ -38,7 +38,7 @@ import {
   type SettingObject,
 } from './objects.js';
 import { holdOn } from './drainHold.js';
-import { DRAIN_POLICY, predictLonghornDrain, isDueToMove, movesAll, type LonghornDrain } from './drainPolicy.js';
+import { DRAIN_POLICY, predictLonghornDrain, isDueToMove, type LonghornDrain, replicasMovedBy } from './drainPolicy.js';
 import { leftToRebuild, percent, progressOf, usedIn } from './progress.js';
 import { neverDetached, neverRebuilt, neverReleased } from './refusals.js';
 import { Replicas } from './replicas.js';
@@ -98,7 +98,7 @@ class Longhorn implements StorageSystem {
   /** Whether a replica that is deleted with its VM gets a successor. */
   private isMadeAgain(volume: string): boolean {
     const { replicas } = this;
-    const isMoved = movesAll(replicas.setting(DRAIN_POLICY));
+    const isMoved = replicasMovedBy(replicas.setting(DRAIN_POLICY)) === 'all';
     return !replicas.rebuildsAreOff && (isMoved || replicas.isAttached(volume) || replicas.isRebuiltOffline(volume));
   }
 
@@ -171,11 +171,7 @@ class Longhorn implements StorageSystem {
 
   notices(node: string, departure: Departure): Notice[] {
     const drain = predictLonghornDrain(this.replicas, node, departure);
-    const values = chartResetWarnings(drain, this.objects).map((one): Notice => ({
-      code: 'longhorn-value-from-helm',
-      ...one,
-    }));
-    return [...this.lostReplicas(node, departure), ...values];
+    return [...this.lostReplicas(node, departure), ...chartResetWarnings(drain, this.objects)];
   }
 
   private lostReplicas(node: string, departure: Departure): Notice[] {

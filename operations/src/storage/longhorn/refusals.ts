@@ -113,7 +113,7 @@ export function neverReleased(
     const object = `Longhorn volume ${volume}`;
     const endless = `The drain of ${node} would never end, because`;
     if (isDueToMove(one)) {
-      const { cause, fix } = describeBlock(one.why, name);
+      const [cause, fix] = describeBlock(one.why, name);
       const message = `${endless} Longhorn's ${DRAIN_POLICY} is ${policy}, and ${cause}.`;
       return [{ code: 'longhorn-no-target', object, message, next: person(sentence(fix)) }];
     }
@@ -133,7 +133,7 @@ export function neverReleased(
 }
 
 /** Why a replica of the volume keeps its node from being drained, and what to do, as clauses. */
-export function describeBlock(why: BlockCause, volume: string): { cause: string; fix: string } {
+export function describeBlock(why: BlockCause, volume: string): [cause: string, fix: string] {
   const otherPolicy = `set Longhorn's ${DRAIN_POLICY} to ${DEFAULT_POLICY}`;
   const secondReplica = 'give the volume a healthy replica on another node that is not cordoned';
   const texts: Record<BlockCause, [cause: string, fix: string]> = {
@@ -153,6 +153,5 @@ export function describeBlock(why: BlockCause, volume: string): { cause: string;
       `stop the volume's workload, or ${secondReplica}`,
     ],
   };
-  const [cause, fix] = texts[why];
-  return { cause, fix };
+  return texts[why];
 }

@@ -1,3 +1,4 @@
+import { pickBy } from 'es-toolkit/object/pickBy';
 import { parse } from 'yaml';
 import type { Kubernetes } from '../../clients/kubernetes.js';
 import type { KubeObject } from '../../clients/kubernetesObjects.js';
@@ -5,10 +6,9 @@ import { listIfAllowed } from '../../clients/listIfAllowed.js';
 import { orUndefined } from '../../runtime/errors.js';
 import { person } from '../../runtime/findings/ways.js';
 import type { Notice, Setting, SettingStore } from '../backend.js';
-import { DRAIN_POLICY, movesReplicas, type LonghornDrain } from './drainPolicy.js';
+import { DRAIN_POLICY, type LonghornDrain, replicasMovedBy } from './drainPolicy.js';
 import { LONGHORN_API, NAME, type LonghornObjects, type LonghornVolume, type SettingObject } from './objects.js';
-
-type Warning = Omit<Notice, 'code'>;
+import { mapping } from '../../runtime/values.js';
 
 /** Longhorn makes a new copy elsewhere after this time. While a node is away, we raise it from the usual 600 s to an hour. */
 const REPLENISHMENT = { name: 'replica-replenishment-wait-interval', seconds: 3_600 };
@@ -81,10 +81,7 @@ export async function readChartValues(
   const [found] = await listIfAllowed<KubeObject & { data?: Record<string, string> }>(kubernetes, path, query);
   const text = found?.data?.['default-setting.yaml'] ?? '';
   const values = orUndefined((): unknown => parse(text, { schema: 'failsafe', logLevel: 'error' }));
-  const entries = typeof values === 'object' && values !== null ? Object.entries(values) : [];
-  return Object.fromEntries(
-    entries.filter((entry): entry is [string, string] => typeof entry[1] === 'string' && entry[1] !== ''),
-  );
+  return pickBy(mapping(values), (value) => typeof value === 'string' && value !== '') as Record<string, string>;
 }
 
 /**
@@ -94,21 +91,22 @@ export async function readChartValues(
 export function chartResetWarnings(
   { fates, isKept, overridesPolicy }: LonghornDrain,
   { chartValues }: LonghornObjects,
-): Warning[] {
+): Notice[] {
   const { [REPLENISHMENT.name]: seconds, [DRAIN_POLICY]: policy } = chartValues;
-  const notice = (name: string, effect: string, key: string): Warning => ({
+  const notice = (name: string, effect: string, key: string): Notice => ({
+    code: 'longhorn-value-from-helm',
     object: `Longhorn setting ${name}`,
     message: `${effect}, because its Helm chart sets ${name} to ${chartValues[name]}. Each manager that starts restores that value.`,
     next: person(
       `No data is lost. To avoid the copies, remove defaultSettings.${key} from the chart's values. The setting keeps its value.`,
     ),
   });
-  const found: Warning[] = [];
+  const found: Notice[] = [];
   if (isKept && fates.length > 0 && Number(seconds) < REPLENISHMENT.seconds) {
     const effect = `Longhorn will copy whole volumes to other nodes if a node is away for more than ${seconds} s`;
     found.push(notice(REPLENISHMENT.name, effect, 'replicaReplenishmentWaitInterval'));
   }
-  if (overridesPolicy && movesReplicas(policy))
+  if (overridesPolicy && replicasMovedBy(policy) !== 'none')
     found.push(
       notice(DRAIN_POLICY, 'Longhorn may copy replicas away from a node that returns with its disk', 'nodeDrainPolicy'),
     );

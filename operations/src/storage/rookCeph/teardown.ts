@@ -1,6 +1,6 @@
 import { namespacedName, type Pod } from '../../clients/kubernetesObjects.js';
 import type { Session } from '../../clients/session.js';
-import { dataDiskPaths, isOnDataDisk } from '../dataDisk.js';
+import { isOnDataDisk, keptPlaces } from '../dataDisk.js';
 import { type CephCluster, daemonsOf, dataDirectoryOf, MONITOR } from './daemons.js';
 import { isExternal } from './health.js';
 
@@ -23,8 +23,8 @@ export async function cephLostWithVms(
     const kept = await Promise.all(
       daemonsOf(MONITOR, ceph, pods).map(async ({ spec }) => {
         const address = addresses[spec?.nodeName ?? ''];
-        const paths = address === undefined ? [] : await dataDiskPaths(talos, address).catch(() => []);
-        return isOnDataDisk({ path }, { paths });
+        const volumes = address === undefined ? [] : await talos.volumes(address).catch(() => []);
+        return isOnDataDisk({ path }, keptPlaces(volumes));
       }),
     );
     return kept.filter(Boolean).length > kept.length / 2 ? [] : [`${namespacedName(ceph)} (${path})`];

@@ -74,10 +74,8 @@ export async function refuseLostDevices({ session, node, settings, ctx, report }
       toKeep: 'add the lines that npx prox-ops plan shows',
     }));
   for (const lost of lostSettingFindings({ node: node.name, topic: 'proxmox' }, differences, nodes, settings)) {
-    const found = `${lost.object}: ${lost.found}`;
-    const { message = found, next: way } = lost;
-    if (lost.severity === 'blocker') throw new PreconditionFailed({ message, remedy: way?.text });
-    report(`the next VM lacks ${found}`);
+    if (lost.severity === 'blocker') throw new PreconditionFailed({ message: lost.message, remedy: lost.next?.text });
+    report(`the next VM lacks ${lost.object}: ${lost.found}`);
   }
 }
 

@@ -60,14 +60,19 @@ function hostUnavailable(site: ProxmoxSite, { name: node, host }: Pick<NodeChang
 }
 
 /** The VM with the node's id must belong to the node. For a new node, the id must be free. */
-function machine(site: ProxmoxSite, change: NodeChange): FindingOrList {
-  const guest = site.guests.find(({ vmid }) => vmid === change.vmId);
-  const about = { node: change.name, ...aboutVm(change.vmId) } as const;
-  if (!guest || change.action === 'finish') return [];
+function machine(site: ProxmoxSite, { name: node, vmId, vmName, action }: NodeChange): FindingOrList {
+  const guest = site.guests.find(({ vmid }) => vmid === vmId);
+  if (!guest || action === 'finish') return [];
   // The state has the VM of a node whose first join was interrupted.
-  if (change.action === 'add')
-    return guest.name === change.vmName ? wrongMachine(change, guest, about) : idInUse(change.name, guest);
-  return isHostOnline(site, guest.host) ? wrongMachine(change, guest, about) : [];
+  if (action === 'add' && guest.name !== vmName) return idInUse(node, guest);
+  if (action !== 'add' && !isHostOnline(site, guest.host)) return [];
+  if (looksLikeOurs({ kind: 'node', vmId, name: vmName ?? node }, guest)) return lockFindings(node, guest);
+  return blocker('vm-id-reused', {
+    node,
+    ...aboutVm(vmId),
+    message: `${node} cannot be changed, because its VM id ${vmId} now belongs to ${guest.template ? 'the template ' : ''}${guest.name || 'a guest without a name'} on ${guest.host}.`,
+    next: person('Find out why before you delete anything.'),
+  });
 }
 
 function idInUse(node: string, guest: SiteGuest): Finding {
@@ -81,16 +86,6 @@ function idInUse(node: string, guest: SiteGuest): Finding {
         : `Give ${node} another vmId in the stack file, or adopt the VM.`,
     ),
   });
-}
-
-function wrongMachine(change: NodeChange, guest: SiteGuest, about: Pick<Finding, 'node' | 'object'>): FindingOrList {
-  if (!looksLikeOurs({ kind: 'node', vmId: change.vmId, name: change.vmName ?? change.name }, guest))
-    return blocker('vm-id-reused', {
-      ...about,
-      message: `${change.name} cannot be changed, because its VM id ${change.vmId} now belongs to ${guest.template ? 'the template ' : ''}${guest.name || 'a guest without a name'} on ${guest.host}.`,
-      next: person('Find out why before you delete anything.'),
-    });
-  return lockFindings(change.name, guest);
 }
 
 /** @param guest the node's VM. */

@@ -26,7 +26,8 @@ export function quorumsOf(snapshot: ClusterSnapshot): Quorum[] {
 
 /** The volumes that would be lost with the host, and the majority of etcd or of a storage system. */
 export function hostLossFindings(host: string, snapshot: ClusterSnapshot, hosts: NodeHosts): Finding[] {
-  const lost = lostVolumes(host, snapshot, hosts);
+  const volumes = systemsOf(snapshot).flatMap((system) => system.volumes?.() ?? []);
+  const lost = volumes.filter((volume) => isLostWith(host, volume, hosts, (node) => keptOn(node, snapshot)));
   const [single, replicated] = partition(
     lost,
     (volume) => (volume.copiesPerPiece ?? nodesWithCopies(volume).length) === 1,
@@ -37,12 +38,6 @@ export function hostLossFindings(host: string, snapshot: ClusterSnapshot, hosts:
     ...majorityOnHost(host, votingNodes(snapshot), hosts),
     ...quorumsOf(snapshot).flatMap((quorum) => quorumOnHost(host, quorum, hosts)),
   ];
-}
-
-function lostVolumes(host: string, snapshot: ClusterSnapshot, hosts: NodeHosts): VolumeCopies[] {
-  return systemsOf(snapshot)
-    .flatMap((system) => system.volumes?.() ?? [])
-    .filter((volume) => isLostWith(host, volume, hosts, (node) => keptOn(node, snapshot)));
 }
 
 /** The fields of a finding that name these volumes. */

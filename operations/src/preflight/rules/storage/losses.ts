@@ -1,3 +1,5 @@
+import { groupBy } from 'es-toolkit/array/groupBy';
+import { partition } from 'es-toolkit/array/partition';
 import type { Settings } from '../../../runtime/contract/contract.js';
 import { acceptedBy, howToRestoreDisk, isLossAccepted } from '../../../storage/acceptance.js';
 import type { LastCopy } from '../../../storage/backend.js';
@@ -21,18 +23,17 @@ export function lossFindings(
 ): Finding[] {
   const machine = `the ${metal ? 'disks' : 'VM'} of ${node}`;
   const isGone = settings.goneNodes?.includes(node) === true;
-  const refused = lost.filter((copy) => !isLossAccepted(copy, settings) && !(isGone && isDaemonDirectory(copy)));
-  const accepted = new Map<string, [LastCopy, ...LastCopy[]]>();
-  for (const copy of lost.filter((one) => !refused.includes(one))) {
-    const reason =
-      isUnreachable && mayBeOnDataDisk(copy)
-        ? 'this is accepted; it stays if it is on the data disk'
-        : reasonOf(copy, settings);
-    accepted.set(reason, [...(accepted.get(reason) ?? []), copy]);
-  }
+  const [accepted, refused] = partition(
+    lost,
+    (copy) => isLossAccepted(copy, settings) || (isGone && isDaemonDirectory(copy)),
+  );
+  const isUnconfirmed = (copy: LastCopy): boolean => isUnreachable && mayBeOnDataDisk(copy);
+  const byReason = groupBy(accepted, (copy) =>
+    isUnconfirmed(copy) ? 'this is accepted; it stays if it is on the data disk' : reasonOf(copy, settings),
+  );
   return [
     ...refused.map((copy) => {
-      const words = isGone ? ofGoneCopy(copy, node) : ofCopy(copy, machine, isUnreachable && mayBeOnDataDisk(copy));
+      const words = isGone ? ofGoneCopy(copy, node) : ofCopy(copy, machine, isUnconfirmed(copy));
       // The stack file has no name for a LINSTOR resource without a PersistentVolume.
       const isNameable = !copy.wholeSystem && !copy.mustBeDeleted && /[/:]/.test(copy.name);
       return blocker('last-copy', {
@@ -42,16 +43,14 @@ export function lossFindings(
         ...(isNameable && { lost: [copy.name] }),
       });
     }),
-    ...[...accepted].map(([reason, copies]) => {
-      const names = `The ${copies.length} volumes ${named(
-        copies.map(({ name }) => name),
-        Infinity,
-      )}`;
-      const what = copies.length === 1 ? copyName(copies[0]) : names;
-      const isSure = copies.every((copy) => copy.place !== 'unknown' && !(isUnreachable && mayBeOnDataDisk(copy)));
-      const fate = isGone ? `${copies.length === 1 ? 'was' : 'were'} lost` : `${isSure ? 'will' : 'may'} be deleted`;
+    ...Object.entries(byReason).map(([reason, copies]) => {
+      const only = copies.length === 1 ? copies[0] : undefined;
+      const names = copies.map(({ name }) => name);
+      const what = only ? copyName(only) : `The ${copies.length} volumes ${named(names, Infinity)}`;
+      const isSure = copies.every((copy) => copy.place !== 'unknown' && !isUnconfirmed(copy));
+      const fate = isGone ? `${only ? 'was' : 'were'} lost` : `${isSure ? 'will' : 'may'} be deleted`;
       const message = `${what} ${fate} with ${machine}, and no other copy is known.`;
-      const object = copies.length === 1 ? describeCopy(copies[0]) : `${copies.length} volumes`;
+      const object = only ? describeCopy(only) : `${copies.length} volumes`;
       return warning('last-copy-accepted', {
         node,
         object,

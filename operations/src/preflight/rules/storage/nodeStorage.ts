@@ -1,3 +1,4 @@
+import { omit } from 'es-toolkit/object/omit';
 import { sumBy } from 'es-toolkit/math/sumBy';
 import { hasEnded } from '../../../clients/podLife.js';
 import { unopenableVolumes } from '../../../dataDisk/keys.js';
@@ -14,12 +15,7 @@ import { sortLastCopies, staysOnDataDisk, type KeptPlaces } from '../../../stora
 import { departureOf, obstaclesToLeaving } from '../../../storage/departure.js';
 import { describeCopy, copyName } from '../../../storage/guard.js';
 import { usesVolume } from '../../../workloads/objects.js';
-import {
-  distinctFindings,
-  findingsAbout,
-  type FindingDetails,
-  type Finding,
-} from '../../../runtime/findings/finding.js';
+import { distinctFindings, findingsAbout, type Finding } from '../../../runtime/findings/finding.js';
 import { namespacedName, type Pod } from '../../../clients/kubernetesObjects.js';
 import { keepsVm, leavesService } from '../../action.js';
 import { lossFindings } from './losses.js';
@@ -171,9 +167,8 @@ export function noticeFindings(
 /** @param waiter what waits for an obstacle that passes. */
 export function obstacleFinding({ code, ...obstacle }: StorageObstacle, node: string, waiter: string): Finding {
   if (!obstacle.temporary) return blocker(code, { node, ...obstacle });
-  const details: FindingDetails & { temporary?: true } = { ...obstacle };
-  delete details.temporary;
-  return warning(code, { node, ...details, next: person(`Nothing to do: the ${waiter} waits for it.`) });
+  const next = person(`Nothing to do: the ${waiter} waits for it.`);
+  return warning(code, { node, ...omit(obstacle, ['temporary']), next });
 }
 
 /** That a volume is unavailable is no news if all of its workloads are known to be down. */

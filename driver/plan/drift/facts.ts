@@ -34,13 +34,14 @@ export async function readClusterFacts(
     return found;
   };
   const settings = settingsOfSteps(stack, config);
+  const names = [...members.map(({ name }) => name), ...Object.keys(config.nodes)];
   const expected = {
     members,
-    names: [...members.map(({ name }) => name), ...Object.keys(config.nodes)],
+    names,
     installations,
     expiredOn: expiredOn(state.outputs(), new Date(clusterPorts(stack).clock.now())),
     etcdSnapshot: await planPorts(stack)
-      .latestSnapshot(settings.snapshotDirectory, config.cluster.name)
+      .latestSnapshot(settings.snapshotDirectory, config.cluster.name, names)
       .catch(() => undefined),
     leaseNamespace: config.rollout.leaseNamespace,
     settings,

@@ -44,16 +44,25 @@ export async function keepSnapshot(
   return path;
 }
 
-/** The newest snapshot of this cluster in a folder. `at` is in milliseconds since the epoch. */
+/**
+ * The newest snapshot of this cluster in a folder. `at` is in milliseconds since the epoch.
+ * @param nodes their names. The stacks of a project share the folder, and the files of `home-lab` also start with `etcd-home-`.
+ */
 export async function latestSnapshot(
   directory: string,
   cluster: string,
+  nodes: string[],
 ): Promise<{ path: string; at: number } | undefined> {
   const names = await readdir(directory).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return [];
     throw error;
   });
-  const ours = names.filter((name) => name.startsWith(`etcd-${cluster}-`) && name.endsWith('.db'));
+  const prefix = `etcd-${cluster}-`;
+  const isOurs = (rest: string): boolean =>
+    /^\d{4}-\d\d-\d\dT/.test(rest) || [...nodes, 'first-build'].some((node) => rest.startsWith(`${node}-`));
+  const ours = names.filter(
+    (name) => name.startsWith(prefix) && name.endsWith('.db') && isOurs(name.slice(prefix.length)),
+  );
   const files = await Promise.all(
     ours.map(async (name) => ({ path: join(directory, name), at: (await stat(join(directory, name))).mtimeMs })),
   );

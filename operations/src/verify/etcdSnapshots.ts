@@ -8,13 +8,14 @@ import { ended } from '../runtime/words.js';
 
 const EXPECTED = 'an etcd snapshot that can be restored';
 
-export function etcdSnapshotsCheck({ snapshotDirectory, lastBackup }: ExpectedCluster): Check {
+export function etcdSnapshotsCheck({ snapshotDirectory, lastBackup, nodes }: ExpectedCluster): Check {
   return {
     id: 'etcd snapshots',
     describe: 'the latest local etcd snapshot is complete',
     how: `checksum at the end of the latest file in ${snapshotDirectory}`,
     run: async ({ clock, access }) => {
-      const latest = await latestSnapshot(snapshotDirectory, access.clusterName);
+      const names = nodes.map(({ name }) => name);
+      const latest = await latestSnapshot(snapshotDirectory, access.clusterName, names);
       // A backup is read back before it counts as saved.
       if (!latest && lastBackup)
         return pass(

@@ -80,32 +80,32 @@ function skipped(policy: ResourceValidationPolicy): ResourceValidationPolicy {
 
 /** Skips new resources that are no targets: the engine does not create them, and passes them without inputs. */
 function withInputs(policy: ResourceValidationPolicy): ResourceValidationPolicy {
-  const validations = [policy.validateResource ?? []].flat();
-  const validateResource = validations.map((validate): ResourceValidation => {
-    const wrapped: ResourceValidation = (resource, report) =>
-      Object.keys(resource.props).length === 0 ? undefined : validate(resource, report);
-    // Copies the resource type, which the SDK keeps as a property of the function.
-    return Object.assign(wrapped, validate);
-  });
-  return { ...policy, validateResource };
+  return wrapped(
+    policy,
+    (validate) => (resource, report) =>
+      Object.keys(resource.props).length === 0 ? undefined : validate(resource, report),
+  );
+}
+
+/** Our policies have one validation or none. It must not become a list: the SDK skips other resource types only for a function. */
+function wrapped(
+  policy: ResourceValidationPolicy,
+  wrap: (validate: ResourceValidation) => ResourceValidation,
+): ResourceValidationPolicy {
+  const validate = policy.validateResource as ResourceValidation | undefined;
+  // Copies the resource type, which the SDK keeps as a property of the function.
+  return validate ? { ...policy, validateResource: Object.assign(wrap(validate), validate) } : policy;
 }
 
 /** A value that the preview does not know makes the policy not applicable, instead of "can't run policy". The update checks it. */
 export function quietAboutUnknowns(policy: AnyPolicy): AnyPolicy {
-  if ('validateStack' in policy) return { ...policy, validateStack: quiet(policy.validateStack) };
-  const { validateResource } = policy;
-  if (validateResource === undefined) return policy;
-  // Not always a list: the SDK skips other resource types only for a single function.
-  return {
-    ...policy,
-    validateResource: Array.isArray(validateResource) ? validateResource.map(quiet) : quiet(validateResource),
-  };
+  return 'validateStack' in policy ? { ...policy, validateStack: quiet(policy.validateStack) } : wrapped(policy, quiet);
 }
 
 type Validation<Args> = (args: Args, report: ReportViolation) => Promise<void> | void;
 
 function quiet<Args extends Pick<StackValidationArgs, 'notApplicable'>>(validate: Validation<Args>): Validation<Args> {
-  const wrapped: Validation<Args> = async (args, report) => {
+  return async (args, report) => {
     try {
       await validate(args, report);
     } catch (error) {
@@ -113,5 +113,4 @@ function quiet<Args extends Pick<StackValidationArgs, 'notApplicable'>>(validate
       args.notApplicable(error.message);
     }
   };
-  return Object.assign(wrapped, validate);
 }

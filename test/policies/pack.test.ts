@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { ResourceValidationPolicy } from '@pulumi/policy';
 import { POLICIES, policiesFor, quietAboutUnknowns, TOPICS } from '../../policies/pack';
 import { runPolicies, UNKNOWN } from '../support/policies';
 import { cluster, configureStack, withProps } from '../support/policy-cluster';
 import { REPOSITORY } from '../support/stack-files';
+import { VM } from '../../policies/support/types';
 
 describe('policies/pack', () => {
   it('has tests for every policy of every topic', () => {
@@ -62,6 +64,13 @@ describe('policies/pack', () => {
     const blocked = await runPolicies(policiesFor(true), halfReplaced);
     assert.ok(blocked.violations.some(({ policy }) => policy === 'node-versions-agree'));
     assert.deepEqual((await runPolicies(policiesFor(true, true), halfReplaced)).violations, []);
+  });
+
+  it('lets the SDK skip resources of other types in a targeted update, too', () => {
+    const policy = policiesFor(true)
+      .map(quietAboutUnknowns)
+      .find(({ name }) => name === 'vm-names') as ResourceValidationPolicy;
+    assert.equal((policy.validateResource as { __pulumiType?: string }).__pulumiType, VM);
   });
 
   it('lets a targeted update pass a VM that has yet to get its tags', async () => {

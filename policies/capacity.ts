@@ -31,16 +31,12 @@ function loads(stack: StackValidationArgs, unknowns: Unknowns, amount: (vm: Vm) 
 const memoryOf = ({ props }: Vm) => props.memory?.dedicated ?? 0;
 const threadsOf = ({ props }: Vm) => (props.cpu?.cores ?? 1) * (props.cpu?.sockets ?? 1);
 
-function reserveOf(stack: StackValidationArgs, { memory }: HostConfig): number {
-  return stack.getConfig<{ reserve?: number }>().reserve ?? hostReserve(memory);
-}
-
 export const hostMemory = stackPolicy(
   'host-memory',
   'When VMs need more memory than their host has, its kernel kills whole VMs.',
-  ({ stack, unknowns, report }) => {
+  ({ stack, settings, unknowns, report }) => {
     for (const { host, used, names } of loads(stack, unknowns, memoryOf)) {
-      const reserve = reserveOf(stack, host);
+      const { reserve = hostReserve(host.memory) } = settings;
       const room = host.memory - reserve;
       if (used <= room) continue;
       report(
@@ -55,8 +51,8 @@ export const hostMemory = stackPolicy(
 export const hostCpu = stackPolicy(
   'host-cpu',
   'On an overcommitted CPU, etcd misses its heartbeats and loses its leader.',
-  ({ stack, unknowns, report }) => {
-    const { ratio = CORES_PER_THREAD } = stack.getConfig<{ ratio?: number }>();
+  ({ stack, settings, unknowns, report }) => {
+    const { ratio = CORES_PER_THREAD } = settings;
     for (const { host, used, names } of loads(stack, unknowns, threadsOf)) {
       const room = Math.floor(host.cores * ratio);
       if (used <= room) continue;
@@ -72,11 +68,12 @@ export const hostCpu = stackPolicy(
 export const hostLoss = stackPolicy(
   'host-loss',
   'VMs that do not fit on the other hosts stay down until their host is back.',
-  ({ stack, unknowns, report }) => {
+  ({ stack, settings, unknowns, report }) => {
+    const roomOf = ({ memory }: HostConfig): number => memory - (settings.reserve ?? hostReserve(memory));
     const all = loads(stack, unknowns, memoryOf);
     for (const { host, used } of all) {
       const others = all.filter((load) => load.host !== host);
-      const free = sumBy(others, (load) => Math.max(0, load.host.memory - reserveOf(stack, load.host) - load.used));
+      const free = sumBy(others, (load) => Math.max(0, roomOf(load.host) - load.used));
       if (used <= free) continue;
       report(
         `${host.name}: If this host fails, some of its VMs stay down, because they need ${used} MiB and the ` +
@@ -84,5 +81,5 @@ export const hostLoss = stackPolicy(
       );
     }
   },
-  { level: 'advisory' },
+  'advisory',
 );

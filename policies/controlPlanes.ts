@@ -1,10 +1,11 @@
 import { counted } from '@prox-ops/operations/runtime/words';
+import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
+import { groupBy } from 'es-toolkit/array/groupBy';
 import { controlPlanesPerHost } from '../config/values/capacity';
 import { isGoodForQuorum } from '../config/nodes/conditions';
 import { stackPolicy } from './support/define';
 import { stackFacts } from './support/facts';
 import { isControlPlane, nodeResources, nodeVms, plannedHost } from './support/nodes';
-import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 
 export const oddControlPlanes = stackPolicy(
   'odd-control-planes',
@@ -26,20 +27,18 @@ export const controlPlanesOnDifferentHosts = stackPolicy(
   'Control planes on one Proxmox host fail together, and etcd loses its quorum.',
   ({ stack, report }) => {
     const controlPlanes = nodeVms(stack).filter(isControlPlane);
-    const byHost = new Map<string, string[]>();
-    for (const vm of controlPlanes) {
-      const host = plannedHost(vm);
-      byHost.set(host, [...(byHost.get(host) ?? []), vm.name]);
-    }
+    const byHost = Object.entries(groupBy(controlPlanes, plannedHost));
     const { removedHosts = [] } = runContext();
-    const hosts = stackFacts()?.proxmox.hosts.filter(({ name }) => !removedHosts.includes(name)).length ?? byHost.size;
+    const hosts =
+      stackFacts()?.proxmox.hosts.filter(({ name }) => !removedHosts.includes(name)).length ?? byHost.length;
     const most = controlPlanesPerHost(controlPlanes.length, hosts);
-    for (const [host, names] of byHost) {
+    for (const [host, vms] of byHost) {
+      const names = vms.map(({ name }) => name);
       if (names.length <= most) continue;
       report(
         `${names.join(', ')}: These control planes would fail together, because ${names.length} of them are ` +
           `on ${host}. Move one in prox-ops:nodes: with ${counted(hosts, 'host')}, each may have ${most}.`,
-        controlPlanes.find(({ name }) => name === names.at(-1))?.resource.urn,
+        vms.at(-1)?.resource.urn,
       );
     }
   },

@@ -1,8 +1,6 @@
 import { gpuProblem } from '../config/nodes/conditions';
-import { OWN_CODE } from './support/advice';
-import { resourcePolicy, stackPolicy } from './support/define';
-import { nodeNameOf, nodeVms, type VmProps } from './support/nodes';
-import { vmExtensions } from './support/schematics';
+import { OWN_CODE, resourcePolicy, stackPolicy } from './support/define';
+import { nodeNameOf, nodeVms, type VmProps, vmExtensions } from './support/nodes';
 import { VM } from './support/types';
 import { vmArgumentsOf } from '../config/nodes/vmArguments';
 import { isLeftAlone, stackFacts } from './support/facts';
@@ -64,8 +62,8 @@ function plainDevices(name: string): string[] {
 export const gpuSchematic = stackPolicy(
   'gpu-schematic',
   'A GPU node whose image has no drivers becomes Ready, but its GPU workloads do not start.',
-  ({ stack, unknowns, report }) => {
-    const { extensions = [] } = stack.getConfig<{ extensions?: string[] }>();
+  ({ stack, settings, unknowns, report }) => {
+    const { extensions = [] } = settings;
     unknowns.each(nodeVms(stack), (vm) => {
       if (vm.props.tags?.includes('gpu') !== true) return;
       const installed = vmExtensions(vm) ?? [];

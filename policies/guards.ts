@@ -1,25 +1,18 @@
-import { type Exception, checkException } from '../config/values/exceptions';
+import type { Settings } from '@prox-ops/operations/runtime/contract/contract';
+import { checkException } from '../config/values/exceptions';
 import { resourcePolicy } from './support/define';
 import { nodeNameOf } from './support/nodes';
 import { EVACUATION, HEALTH_GATE } from './support/types';
-
-interface StepSettings {
-  linstorGuardEnabled?: boolean;
-  healthPasses?: number;
-}
 
 export const noDisabledGuard = resourcePolicy(
   'no-disabled-guard',
   'A guard that is off stays off, and the next rollout deletes the data that it protected.',
   [EVACUATION, HEALTH_GATE],
-  ({ resource, report }) => {
-    const settings = (resource.props.settings ?? {}) as StepSettings;
-    const { exceptions, minimumHealthPasses = 1 } = resource.getConfig<{
-      minimumHealthPasses?: number;
-      exceptions?: Exception[];
-    }>();
+  ({ resource, settings, report }) => {
+    const ofStep = (resource.props.settings ?? {}) as Partial<Settings>;
+    const { exceptions, minimumHealthPasses = 1 } = settings;
     const name = nodeNameOf(resource);
-    for (const { guard, problem } of disabled(resource.type, settings, minimumHealthPasses)) {
+    for (const { guard, problem } of disabled(resource.type, ofStep, minimumHealthPasses)) {
       const verdict = checkException(exceptions, guard);
       if (verdict.excused) continue;
       report(
@@ -30,7 +23,7 @@ export const noDisabledGuard = resourcePolicy(
   },
 );
 
-function disabled(type: string, settings: StepSettings, minimum: number): { guard: string; problem: string }[] {
+function disabled(type: string, settings: Partial<Settings>, minimum: number): { guard: string; problem: string }[] {
   const problems: { guard: string; problem: string }[] = [];
   if (type === EVACUATION && settings.linstorGuardEnabled === false)
     problems.push({

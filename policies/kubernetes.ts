@@ -1,7 +1,6 @@
 import type { types } from '@pulumi/kubernetes';
 import { named } from '@prox-ops/operations/runtime/words';
-import type { PolicyName } from '../config/shapes/policies';
-import { type Exception, checkException } from '../config/values/exceptions';
+import { checkException } from '../config/values/exceptions';
 import { resourcePolicy } from './support/define';
 
 const RBAC = 'kubernetes:rbac.authorization.k8s.io/v1:';
@@ -67,16 +66,15 @@ function containers(pod: PodSpec): Container[] {
 
 /** A policy on every container of a workload. @param problem continues the sentence "The container NAME". */
 function containerPolicy(
-  name: PolicyName,
+  name: 'workloads-non-root' | 'workloads-with-limits',
   description: string,
   problem: (container: Container, pod: PodSpec) => string | undefined,
 ) {
-  return resourcePolicy(name, description, WORKLOADS, ({ resource, unknowns, report }) => {
-    const { exceptions } = resource.getConfig<{ exceptions?: Exception[] }>();
+  return resourcePolicy(name, description, WORKLOADS, ({ resource, settings, unknowns, report }) => {
     const pod = podSpec(resource.props);
     unknowns.each(containers(pod), (container) => {
       const found = problem(container, pod);
-      const verdict = checkException(exceptions, resource.name);
+      const verdict = checkException(settings.exceptions, resource.name);
       if (found === undefined || verdict.excused) return;
       report(
         `${resource.name}: The container ${container.name ?? '?'} ${found} and ${verdict.hint}. ` +

@@ -1,6 +1,5 @@
 import type { PolicyResource } from '@pulumi/policy';
-import { OWN_CODE } from './support/advice';
-import { resourcePolicy, stackPolicy } from './support/define';
+import { OWN_CODE, resourcePolicy, stackPolicy } from './support/define';
 import { isControlPlane, nodeNameOf, nodeResources } from './support/nodes';
 import { ETCD, IDENTITY, LIFECYCLE_TYPES, MACHINE_CONFIG, shortType, VM } from './support/types';
 

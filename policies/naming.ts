@@ -1,9 +1,8 @@
 import { named } from '@prox-ops/operations/runtime/words';
 import { vmNameOf } from '../config/plan';
 import { proxmoxTag } from '../config/shapes/scalars';
-import { OWN_CODE } from './support/advice';
+import { OWN_CODE, resourcePolicy } from './support/define';
 import { isLeftAlone, stackFacts } from './support/facts';
-import { resourcePolicy } from './support/define';
 import { nodeNameOf, type VmProps } from './support/nodes';
 import { VM } from './support/types';
 
@@ -34,13 +33,13 @@ export const vmTags = resourcePolicy(
   'vm-tags',
   'Backups and firewall rules select VMs by tag, and prox-ops finds its own VMs by them.',
   [VM],
-  ({ resource, report }) => {
+  ({ resource, settings, report }) => {
     if (isLeftAlone(resource, 'tags')) return;
     const props = resource.props as VmProps;
     const tags = Array.from(props.tags ?? []);
     const name = nodeNameOf(resource);
     const where = props.template === true ? OWN_CODE : `Set nodes.${name}.tags.`;
-    const { required = [] } = resource.getConfig<{ required?: string[] }>();
+    const { required = [] } = settings;
     const cluster = stackFacts()?.cluster.name;
     const own = props.template === true ? ['template'] : [...(cluster === undefined ? [] : [cluster]), ...required];
     for (const wanted of new Set(['prox-ops', ...own]))

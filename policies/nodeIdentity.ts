@@ -25,10 +25,10 @@ export const vmIdFixed = resourcePolicy(
   'vm-id-fixed',
   'A VM id that Proxmox chooses changes with each replacement, and one in a template slot is overwritten.',
   [VM],
-  ({ resource, report }) => {
+  ({ resource, settings, report }) => {
     const { vmId, template } = resource.props as VmProps;
     const name = nodeNameOf(resource);
-    const { first = 100, last = 999_999_999 } = resource.getConfig<{ first?: number; last?: number }>();
+    const { first = 100, last = 999_999_999 } = settings;
     const where = `Set nodes.${name}.vmId in the stack file.`;
     if (vmId === undefined || !Number.isInteger(vmId))
       report(
@@ -105,11 +105,11 @@ export const macFixed = resourcePolicy(
   'mac-fixed',
   'Without a fixed MAC address, DHCP, firewalls and the machine config do not know a replaced node.',
   [VM],
-  ({ resource, unknowns, report }) => {
+  ({ resource, settings, unknowns, report }) => {
     const props = resource.props as VmProps;
     if (props.template === true) return;
     const name = nodeNameOf(resource);
-    const { prefix = '' } = resource.getConfig<{ prefix?: string }>();
+    const { prefix = '' } = settings;
     unknowns.each((props.networkDevices ?? []).entries(), ([index, nic]) => {
       const { macAddress = 'none' } = nic;
       const at = `${name}: NIC ${index}:`;

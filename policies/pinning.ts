@@ -1,7 +1,7 @@
 import semver from 'semver';
 import type { ResourceValidationArgs } from '@pulumi/policy';
 import { resourcePolicy } from './support/define';
-import { walk, type Leaf } from './support/walk';
+import { walk, type Leaf } from './support/unknowns';
 
 export const noUnpinnedImages = resourcePolicy(
   'no-unpinned-images',

@@ -1,7 +1,7 @@
 import { Secret, type ResourceValidationPolicy } from '@pulumi/policy';
 import { resourcePolicy } from './support/define';
-import { secretIn, type AllowedPlaintext } from './support/secretScan';
-import { walk } from './support/walk';
+import { secretIn } from './support/secretScan';
+import { walk } from './support/unknowns';
 
 /**
  * Paths of the inputs that Pulumi keeps as secrets, by URN. The SDK unwraps secrets before it passes them to a policy, but
@@ -37,7 +37,7 @@ export const noPlaintextSecrets = resourcePolicy(
   'no-plaintext-secrets',
   'A value that is not marked as a secret is readable in the state, in previews and in CI logs.',
   [],
-  ({ resource, unknowns, report }) => {
+  ({ resource, settings, unknowns, report }) => {
     const secrets = marks.get(resource.urn);
     if (!secrets) {
       report(
@@ -46,10 +46,9 @@ export const noPlaintextSecrets = resourcePolicy(
       );
       return;
     }
-    const options = resource.getConfig<{ entropy?: number; minimumLength?: number; allow?: AllowedPlaintext[] }>();
     walk(resource.props, unknowns, ({ path, key, value }) => {
       if (typeof value !== 'string' || isInside(path, secrets)) return;
-      const kind = secretIn({ path: `${resource.type}.${path}`, key, value }, options);
+      const kind = secretIn({ path: `${resource.type}.${path}`, key, value }, settings);
       // Never the value: messages are printed.
       if (kind !== undefined)
         report(

@@ -1,7 +1,6 @@
-import { OWN_CODE } from './support/advice';
-import { resourcePolicy } from './support/define';
-import { isUsers } from './support/owner';
-import { walk } from './support/walk';
+import { OWN_CODE, resourcePolicy } from './support/define';
+import { isUsers } from './support/types';
+import { walk } from './support/unknowns';
 
 const PROVIDER = 'pulumi:providers:proxmoxve';
 

@@ -1,10 +1,8 @@
 import { DRBD } from '../config/nodes/conditions';
 import { SCRATCH } from '../config/nodes/scratchDisks';
-import { OWN_CODE } from './support/advice';
-import { stackPolicy } from './support/define';
+import { OWN_CODE, stackPolicy } from './support/define';
 import { stackFacts } from './support/facts';
-import { nodeResources, type NodeResources } from './support/nodes';
-import { vmExtensions } from './support/schematics';
+import { nodeResources, type NodeResources, vmExtensions } from './support/nodes';
 import { NODE_READY } from './support/types';
 
 export const linstorNodeDataDisk = stackPolicy(

@@ -1,5 +1,4 @@
-import { OWN_CODE } from './support/advice';
-import { resourcePolicy } from './support/define';
+import { OWN_CODE, resourcePolicy } from './support/define';
 import { TALOS_SECRETS } from './support/types';
 
 /** Without the Talos secrets the cluster must be rebuilt, even if every disk is intact. */

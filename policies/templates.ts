@@ -1,8 +1,7 @@
-import { OWN_CODE } from './support/advice';
+import { OWN_CODE, stackPolicy } from './support/define';
 import { isLeftAlone, stackFacts } from './support/facts';
 import { noDiskFor } from '../config/nodes/images';
 import { describeImage, planCluster } from '../config/plan';
-import { stackPolicy } from './support/define';
 import { imageOf, nodeVms, templateVms } from './support/nodes';
 
 export const nodeTemplatePresent = stackPolicy(

@@ -1,4 +1,5 @@
 import { parseAllDocuments } from 'yaml';
+import { memoize } from 'es-toolkit/function/memoize';
 
 /** The fields of a Talos machine configuration that policies read. */
 export interface MachineConfig {
@@ -9,24 +10,14 @@ export interface MachineConfig {
   };
 }
 
-const known = new Map<string, MachineConfig>();
-
-/** Parses each text once, because several policies read it. */
-export function parseMachineConfig(text: string): MachineConfig {
-  const config = known.get(text) ?? withMachine(text);
-  known.set(text, config);
-  return config;
-}
-
-/** The first document with a `machine` section. Talos allows documents of other kinds in the same file. */
-function withMachine(text: string): MachineConfig {
-  for (const document of parseAllDocuments(text)) {
-    if ('empty' in document) continue;
-    const value = document.toJS() as MachineConfig | null;
-    if (value?.machine) return value;
-  }
-  return {};
-}
+/**
+ * The first document with a `machine` section. Talos allows documents of other kinds in the same file. Each text is parsed once,
+ * because several policies read it.
+ */
+export const parseMachineConfig = memoize((text: string): MachineConfig => {
+  const documents = parseAllDocuments(text).map((document) => document.toJS() as MachineConfig | null);
+  return documents.find((document) => document?.machine) ?? {};
+});
 
 /** Interface addresses in the inputs of a machine configuration, without their prefix. */
 export function configuredAddresses(props: Record<string, unknown>, { loopbacks = true } = {}): string[] {

@@ -2,12 +2,14 @@ import { nodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
 import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
 import type * as pulumi from '@pulumi/pulumi';
 import type { PolicyResource, StackValidationArgs } from '@pulumi/policy';
+import { parse } from 'yaml';
+import { groupBy } from 'es-toolkit/array/groupBy';
 import { duplicates } from '../../config/nodes/conditions';
 import { readDescription } from '../../config/plan';
-import { NODE, VM } from './types';
+import { NODE, VM, isUsers, SCHEMATIC } from './types';
 import { isLeftAlone, stackFacts } from './facts';
-import { isUsers } from './owner';
 import type { Unknowns } from './unknowns';
+import { imageKeyOf, ownImageOf } from '../../config/nodes/images';
 
 /** The inputs of a VM that policies read. In a preview any of them may be unknown, and reading it then throws. */
 export type VmProps = Partial<pulumi.Unwrap<VmLegacyArgs>>;
@@ -67,12 +69,11 @@ export function templateVms(stack: StackValidationArgs): Vm[] {
 
 export function nodeResources(stack: StackValidationArgs): NodeResources[] {
   const vms = new Map(allVms(stack).map((vm) => [vm.resource.parent?.urn, vm]));
-  const below = new Map<string, PolicyResource[]>();
-  for (const { parent } of stack.resources) if (parent?.type === NODE) below.set(parent.urn, []);
-  for (const resource of stack.resources) if (!isUsers(resource)) below.get(resource.parent?.urn ?? '')?.push(resource);
+  const children = stack.resources.filter((resource) => resource.parent?.type === NODE && !isUsers(resource));
+  const below = groupBy(children, ({ parent }) => parent?.urn ?? '');
   return stack.resources
     .filter((resource) => resource.type === NODE)
-    .map(({ urn, name }) => ({ urn, name, resources: below.get(urn) ?? [], vm: vms.get(urn), metal: metalRole(name) }));
+    .map(({ urn, name }) => ({ urn, name, resources: below[urn] ?? [], vm: vms.get(urn), metal: metalRole(name) }));
 }
 
 function metalRole(name: string): NodeResources['metal'] {
@@ -110,3 +111,19 @@ export function sharedValues<T>(pairs: Owned<T>[], ofUser: Owned<T>[]): [T, stri
 }
 
 export type Owned<T> = readonly [value: T, owner: string];
+
+/**
+ * System extensions in the schematic that a VM's description depends on; undefined without a schematic. For an own image,
+ * those that the stack file lists.
+ */
+export function vmExtensions({ name, resource }: Vm): string[] | undefined {
+  const config = stackFacts();
+  const node = config?.nodes[name];
+  if (config && node && ownImageOf(config, imageKeyOf(config, node))) return config.talos.extensions[node.variant];
+  const source = resource.propertyDependencies.description?.find(({ type }) => type === SCHEMATIC);
+  if (!source) return undefined;
+  const schematic = parse(source.props.schematic as string) as {
+    customization?: { systemExtensions?: { officialExtensions?: string[] } };
+  } | null;
+  return schematic?.customization?.systemExtensions?.officialExtensions ?? [];
+}

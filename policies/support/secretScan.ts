@@ -1,18 +1,5 @@
 import { secretShape } from '@prox-ops/operations/runtime/secretShapes';
-
-/** A regular expression for `TYPE.PATH` values that are no secrets, and the reason. */
-export interface AllowedPlaintext {
-  path: string;
-  reason: string;
-}
-
-export interface ScanOptions {
-  /** A text with at least this many bits per character counts as random. */
-  entropy?: number;
-  /** The entropy of shorter texts is not checked. */
-  minimumLength?: number;
-  allow?: AllowedPlaintext[];
-}
+import type { SettingsOf } from './define';
 
 /** Names of properties whose value is always a secret. */
 const NAMES =
@@ -29,10 +16,13 @@ const HARMLESS = [
   /\s/,
 ];
 
-/** The kind of secret that a text is, for messages; undefined for other texts. */
+/**
+ * The kind of secret that a text is, for messages; undefined for other texts. A text counts as random from `minimumLength`
+ * characters and `entropy` bits per character on. `allow` has regular expressions for `TYPE.PATH` of values that are no secrets.
+ */
 export function secretIn(
   { path, key, value }: { path: string; key: string; value: string },
-  { entropy = 4.3, minimumLength = 28, allow = [] }: ScanOptions = {},
+  { entropy = 4.3, minimumLength = 28, allow = [] }: SettingsOf<'no-plaintext-secrets'> = {},
 ): string | undefined {
   if (value === '' || allow.some((allowed) => new RegExp(allowed.path).test(path))) return undefined;
   const shape = secretShape(value);

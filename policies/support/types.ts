@@ -1,5 +1,6 @@
 // Only the table: the whole package would cost every update its loading time.
 import { lifecycleType, STEP, STEP_TYPES } from '@prox-ops/operations/runtime/contract/table';
+import { isUsersResource } from '@prox-ops/operations/runtime/contract/ownResources';
 
 /** Type tokens of the resources that policies check. Importing the providers' SDKs would slow each update by a second. */
 export const VM = 'proxmoxve:index/vmLegacy:VmLegacy';
@@ -22,4 +23,9 @@ export const LIFECYCLE_TYPES = STEP_TYPES.toReversed();
 /** The last part of a type token, for messages: `NodeReady`. */
 export function shortType(type: string): string {
   return type.split(':').at(-1) ?? type;
+}
+
+/** Whether the user's program has added a resource, and not the `Cluster`. */
+export function isUsers({ urn, opts }: { urn: string; opts: { parent?: string } }): boolean {
+  return isUsersResource(urn, opts.parent);
 }

@@ -13,8 +13,10 @@ const shape = z.object({
       /^(?!xn--)(?!.*-s3alias$)[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$/,
       'expected 3 to 63 lower-case letters, digits and hyphens',
     ),
+  /** Of each object. S3 deletes an old version only when both this number and `keepDays` are exceeded. */
   keepVersions: wholeNumber(FEWEST_VERSIONS, MOST_VERSIONS).default(MOST_VERSIONS),
   keepDays: wholeNumber(1, 36500).default(90),
+  /** Default: S3's own keys. */
   kmsKeyArn: z
     .string()
     .regex(
@@ -22,6 +24,7 @@ const shape = z.object({
       'expected the ARN of a key, arn:aws:kms:REGION:ACCOUNT:key/ID',
     )
     .optional(),
+  /** The only users and roles that may read or write a state. Default: everyone whom IAM allows. */
   allowedArns: z
     .string()
     .transform((text) => text.split(',').map((arn) => arn.trim()))

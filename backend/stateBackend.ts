@@ -6,7 +6,8 @@ import { BucketPublicAccessBlock } from '@pulumi/aws/s3/bucketPublicAccessBlock'
 import { BucketServerSideEncryptionConfiguration } from '@pulumi/aws/s3/bucketServerSideEncryptionConfiguration';
 import { BucketVersioning } from '@pulumi/aws/s3/bucketVersioning';
 import * as pulumi from '@pulumi/pulumi';
-import { encryptionRule, lifecycleRules, policyStatements, type Encryption, type Retention } from './stateBackendRules';
+import { encryptionRule, lifecycleRules, policyStatements } from './stateBackendRules';
+import type { BackendConfig } from './config';
 
 const NO_PUBLIC_ACCESS = {
   blockPublicAcls: true,
@@ -14,17 +15,6 @@ const NO_PUBLIC_ACCESS = {
   ignorePublicAcls: true,
   restrictPublicBuckets: true,
 };
-
-export interface StateBackendArgs {
-  /** Name of the bucket. */
-  bucket: string;
-  /** AWS region of the bucket. */
-  region: string;
-  encryption: Encryption;
-  retention: Retention;
-  /** The only users and roles that may read or write a state. Default: everyone whom IAM allows. */
-  allowedArns?: string[];
-}
 
 /**
  * The private S3 bucket for the state of stacks: versioned, encrypted, TLS only. Protected and retained,
@@ -34,20 +24,19 @@ export class StateBackend extends pulumi.ComponentResource {
   /** For `pulumi login` and PULUMI_BACKEND_URL. */
   readonly url: pulumi.Output<string>;
 
-  constructor(name: string, args: StateBackendArgs, opts?: pulumi.ComponentResourceOptions) {
+  constructor(name: string, args: BackendConfig & { region: string }, opts?: pulumi.ComponentResourceOptions) {
     super('prox-ops:backend:StateBackend', name, {}, opts);
-    const { encryption, retention, allowedArns } = args;
     const { bucket, arn } = new Bucket(name, { bucket: args.bucket, forceDestroy: false }, this.kept());
     new BucketOwnershipControls(name, { bucket, rule: { objectOwnership: 'BucketOwnerEnforced' } }, this.kept());
-    new BucketServerSideEncryptionConfiguration(name, { bucket, rules: [encryptionRule(encryption)] }, this.kept());
+    new BucketServerSideEncryptionConfiguration(name, { bucket, rules: [encryptionRule(args)] }, this.kept());
 
     const versioningConfiguration = { status: 'Enabled' };
     const versioning = new BucketVersioning(name, { bucket, versioningConfiguration }, this.kept());
-    new BucketLifecycleConfiguration(name, { bucket, rules: lifecycleRules(retention) }, this.kept(versioning));
+    new BucketLifecycleConfiguration(name, { bucket, rules: lifecycleRules(args) }, this.kept(versioning));
 
     const block = new BucketPublicAccessBlock(name, { bucket, ...NO_PUBLIC_ACCESS }, this.kept());
     const policy = arn.apply((bucketArn) =>
-      JSON.stringify({ Version: '2012-10-17', Statement: policyStatements(bucketArn, encryption, allowedArns) }),
+      JSON.stringify({ Version: '2012-10-17', Statement: policyStatements(bucketArn, args) }),
     );
     // Depends on the access block, because S3 refuses two concurrent changes of a bucket's access.
     new BucketPolicy(name, { bucket, policy }, this.kept(block));

@@ -1,24 +1,19 @@
 import type { s3 } from '@pulumi/aws/types/input';
+import type { BackendConfig } from './config';
 
 /** How S3 encrypts the objects in the bucket. */
-export type Encryption = { algorithm: 'AES256' } | { algorithm: 'aws:kms'; keyArn: string };
-
-/** How long replaced and deleted states are kept. S3 deletes a version only when both limits are exceeded. */
-export interface Retention {
-  /** Old versions to keep of each object, 1 to 100. */
-  versions: number;
-  /** Days to keep an old version. */
-  days: number;
+function algorithmFor(kmsKeyArn: string | undefined): string {
+  return kmsKeyArn ? 'aws:kms' : 'AES256';
 }
 
-export function encryptionRule(encryption: Encryption): s3.BucketServerSideEncryptionConfigurationRule {
+export function encryptionRule({ kmsKeyArn }: BackendConfig): s3.BucketServerSideEncryptionConfigurationRule {
   return {
     applyServerSideEncryptionByDefault: {
-      sseAlgorithm: encryption.algorithm,
-      ...(encryption.algorithm === 'aws:kms' && { kmsMasterKeyId: encryption.keyArn }),
+      sseAlgorithm: algorithmFor(kmsKeyArn),
+      ...(kmsKeyArn && { kmsMasterKeyId: kmsKeyArn }),
     },
     // Fewer requests to KMS: the engine writes the state after every step.
-    bucketKeyEnabled: encryption.algorithm === 'aws:kms',
+    bucketKeyEnabled: kmsKeyArn !== undefined,
   };
 }
 
@@ -31,15 +26,15 @@ const HISTORY = '.pulumi/history/';
  * The bucket's lifecycle rules. Locks and the history need separate ones: each of their objects is written once, so its
  * single old version would never exceed the number to keep.
  */
-export function lifecycleRules(retention: Retention) {
+export function lifecycleRules({ keepVersions, keepDays }: BackendConfig) {
   return [
     {
       id: 'keep-replaced-states',
       status: 'Enabled',
       filter: { prefix: '' },
       noncurrentVersionExpiration: {
-        newerNoncurrentVersions: retention.versions,
-        noncurrentDays: retention.days,
+        newerNoncurrentVersions: keepVersions,
+        noncurrentDays: keepDays,
       },
       expiration: { expiredObjectDeleteMarker: true },
       abortIncompleteMultipartUpload: { daysAfterInitiation: 7 },
@@ -54,7 +49,7 @@ export function lifecycleRules(retention: Retention) {
       id: 'forget-deleted-history',
       status: 'Enabled',
       filter: { prefix: HISTORY },
-      noncurrentVersionExpiration: { noncurrentDays: retention.days },
+      noncurrentVersionExpiration: { noncurrentDays: keepDays },
     },
   ];
 }
@@ -72,12 +67,12 @@ const ALGORITHM = 's3:x-amz-server-side-encryption';
 const KEY = 's3:x-amz-server-side-encryption-aws-kms-key-id';
 
 /** Denied to everyone, including the bucket's owner. IAM decides who has access. */
-export function policyStatements(bucketArn: string, encryption: Encryption, allowedArns?: string[]): Statement[] {
+export function policyStatements(bucketArn: string, { kmsKeyArn, allowedArns }: Partial<BackendConfig>): Statement[] {
   const objects = `${bucketArn}/*`;
   return [
     deny('DenyPlainHttp', 's3:*', [bucketArn, objects], { Bool: { 'aws:SecureTransport': 'false' } }),
-    denyOther('DenyOtherEncryption', objects, ALGORITHM, encryption.algorithm),
-    ...(encryption.algorithm === 'aws:kms' ? [denyOther('DenyOtherKey', objects, KEY, encryption.keyArn)] : []),
+    denyOther('DenyOtherEncryption', objects, ALGORITHM, algorithmFor(kmsKeyArn)),
+    ...(kmsKeyArn ? [denyOther('DenyOtherKey', objects, KEY, kmsKeyArn)] : []),
     ...(allowedArns ? [denyOthers(objects, allowedArns)] : []),
   ];
 }

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import * as pulumi from '@pulumi/pulumi';
 import { StateBackend } from '../../backend/stateBackend';
-import type { Encryption } from '../../backend/stateBackendRules';
-
 /** The inputs that the tests check. */
 interface Inputs {
   bucket: string;
@@ -51,7 +49,7 @@ describe('StateBackend', () => {
   let found: Registration[];
   let url: string;
 
-  async function build(encryption: Encryption, more: { allowedArns?: string[] } = {}): Promise<void> {
+  async function build(more: { kmsKeyArn?: string; allowedArns?: string[] } = {}): Promise<void> {
     found = [];
     const inputs = new Map<string, Inputs>();
     await pulumi.runtime.setMocks({
@@ -67,7 +65,7 @@ describe('StateBackend', () => {
       options.set(type, { type, name, opts });
       return undefined;
     };
-    const args = { bucket: 'states', region: 'eu-central-1', encryption, retention: { versions: 30, days: 7 } };
+    const args = { bucket: 'states', region: 'eu-central-1', keepVersions: 30, keepDays: 7 };
     const backend = new StateBackend('state', { ...args, ...more }, { transformations: [record] });
     url = await new Promise((resolve) => backend.url.apply(resolve));
     await pulumi.runtime.disconnect();
@@ -84,7 +82,7 @@ describe('StateBackend', () => {
   }
 
   describe('encrypted with a KMS key', () => {
-    before(() => build({ algorithm: 'aws:kms', keyArn: KEY }));
+    before(() => build({ kmsKeyArn: KEY }));
 
     it('creates one resource of each type, as a child of the component and for the same bucket', () => {
       assert.deepEqual(found.map(({ type }) => type).sort(), KINDS);
@@ -178,7 +176,7 @@ describe('StateBackend', () => {
   });
 
   describe("encrypted with S3's own keys", () => {
-    before(() => build({ algorithm: 'AES256' }));
+    before(() => build());
 
     it('configures no key', () => {
       assert.deepEqual(only('BucketServerSideEncryptionConfiguration').inputs.rules, [
@@ -193,7 +191,7 @@ describe('StateBackend', () => {
 
   it('denies the objects, but not the settings of the bucket, to all but the allowed users and roles', async () => {
     const allowedArns = ['arn:aws:iam::111122223333:role/rollout'];
-    await build({ algorithm: 'AES256' }, { allowedArns });
+    await build({ allowedArns });
     const { Effect, Resource, Condition } = statement('DenyOtherPrincipals');
     assert.deepEqual(
       [Effect, Resource, Condition],

@@ -96,7 +96,7 @@ export function buildInBucket(engine: EngineLab): void {
   /** The component's rule against plain HTTP. This server does not support rules on encryption headers. */
   function bucketPolicy(): string {
     const arn = `arn:aws:s3:::${BUCKET}`;
-    const [noPlainHttp] = policyStatements(arn, { algorithm: 'AES256' });
+    const [noPlainHttp] = policyStatements(arn, {});
     const allowed = (Action: string[], Resource: string) => ({
       Effect: 'Allow',
       Principal: { AWS: OPERATOR.accessKeyId },

@@ -20,8 +20,7 @@ import { GitOps } from './gitops';
 import { type DueInstallation, Installations } from './installations';
 import type { FirstBuild } from './lifecycle/firstBuild';
 import { kubernetesGuards, type KubernetesGuards } from './lifecycle/kubernetesGuards';
-import { awaitOutput } from './lifecycle/settingsGuards';
-import { resourceHook } from './lifecycle/mocks';
+import { awaitOutput, resourceHook } from './lifecycle/hooks';
 import { ownedBy } from './ownedObjects';
 import { getsNvidiaSetup } from '../config/nodes/variants';
 

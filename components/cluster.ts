@@ -15,7 +15,7 @@ import { planCluster, type ClusterPlan, type NodePlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { dependAfter } from './after';
 import { clusterNodeOf, nodeMember, templateMember } from './members';
-import { hasMocks } from './lifecycle/mocks';
+import { hasMocks } from './lifecycle/hooks';
 import { PlannedCluster } from './plannedCluster';
 import type {
   ClusterFacts,

@@ -31,16 +31,11 @@ export class ControlPlane extends Component<ControlPlaneArgs> {
     const options = { parent: this, provider, dependsOn, hooks };
     const bootstrap = new EtcdBootstrap(`${this.prefix}-bootstrap`, plan.first.address, secrets, options);
     firstBuild?.follow(bootstrap);
-    return { bootstrap, kubeconfig: this.createKubeconfig(bootstrap) };
-  }
-
-  private createKubeconfig(bootstrap: pulumi.Resource): pulumi.Output<string> {
-    const { plan, secrets, provider } = this.args;
     const kubeconfig = new talos.cluster.Kubeconfig(
       `${this.prefix}-kubeconfig`,
       { node: plan.first.address, clientConfiguration: secrets.clientConfiguration },
       { parent: this, provider, dependsOn: [bootstrap] },
     );
-    return pulumi.secret(unknownIfSkipped(kubeconfig).kubeconfigRaw);
+    return { bootstrap, kubeconfig: pulumi.secret(unknownIfSkipped(kubeconfig).kubeconfigRaw) };
   }
 }

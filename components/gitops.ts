@@ -1,6 +1,7 @@
 import * as k8s from '@pulumi/kubernetes';
 import { FIRST_GITOPS } from '@prox-ops/operations/addOns/firstGitOps';
 import type * as pulumi from '@pulumi/pulumi';
+import { mapValues } from 'es-toolkit/object/mapValues';
 import { pinnedChart } from '../config/shapes/pins';
 import type { StackConfig } from '../config/schema';
 import { dependAfter, resolved } from './after';
@@ -63,11 +64,7 @@ export class GitOps extends OwnedObjects<GitOpsArgs> {
     key: pulumi.Output<string>,
     tool: pulumi.Resource,
   ): pulumi.Resource {
-    const encoded = ([field, text]: [string, string]): [string, string] => [
-      field,
-      Buffer.from(text).toString('base64'),
-    ];
-    const data = key.apply((text) => Object.fromEntries<string>(Object.entries(values(text)).map(encoded)));
+    const data = key.apply((text) => mapValues(values(text), (value) => Buffer.from(value).toString('base64')));
     const metadata = this.metadata(name, labels);
     return new k8s.core.v1.Secret(`${this.prefix}-key`, { metadata, data }, this.options([tool]));
   }

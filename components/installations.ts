@@ -4,7 +4,7 @@ import * as k8s from '@pulumi/kubernetes';
 import * as pulumi from '@pulumi/pulumi';
 import type { FirstBuild } from './lifecycle/firstBuild';
 import { OwnResource } from './lifecycle/ownResource';
-import { awaitOutput } from './lifecycle/settingsGuards';
+import { awaitOutput } from './lifecycle/hooks';
 
 /** Without a kubeconfig, Pulumi's Kubernetes provider would use the cluster in ~/.kube/config. */
 export const NO_CLUSTER = 'apiVersion: v1\nkind: Config\n';

@@ -4,25 +4,22 @@ import { local } from '@pulumi/command';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import semver from 'semver';
+import { limitAsync } from 'es-toolkit/promise/limitAsync';
 import { withoutOwnValues } from '../config/machines/alikeNodes';
 import { contractOf } from '../config/releases/contract';
 import { installerImage, type NodePlan } from '../config/plan';
 import { withoutDecrypted } from '../config/reading/sops';
-import type { StackConfig } from '../config/schema';
 import { patchLayers } from '../config/machines/machinePatches';
 import { renderablePatches, validatablePart, withNewParts } from '../config/machines/newDocuments';
 import { CONFIGURATION_INPUTS } from './configurationInputs';
-import type { NodeTemplates } from './nodeTemplates';
+import type { NodeTemplates, SharedArgs } from './nodeTemplates';
 import type { TalosSecrets } from './talosSecrets';
 
-export interface MachineConfigurationArgs {
-  config: StackConfig;
+export interface TalosNodeArgs extends SharedArgs {
   /** Of the Kubernetes API. */
   endpoint: string;
   node: NodePlan;
   templates: NodeTemplates;
-  secrets: TalosSecrets;
-  talos: talos.Provider;
 }
 
 interface AppliedText {
@@ -71,13 +68,13 @@ function ignoredOfConfiguration({ kept, keeps = [] }: NodePlan): string[] {
 }
 
 /** The id of the schematic that the node should run after this update, or its own installer. */
-export function nextSchematic({ node, templates }: MachineConfigurationArgs): pulumi.Output<string> {
+export function nextSchematic({ node, templates }: TalosNodeArgs): pulumi.Output<string> {
   const kept = node.inPlace?.release?.schematic ?? node.installer;
   return kept === undefined ? templates.schematicId(node.variant) : pulumi.output(kept);
 }
 
 /** A node's machine configuration, validated by talosctl. Secret. All changes of the node must depend on it. */
-export function machineConfiguration(args: MachineConfigurationArgs, parent: pulumi.Resource): pulumi.Output<string> {
+export function machineConfiguration(args: TalosNodeArgs, parent: pulumi.Resource): pulumi.Output<string> {
   const { config, endpoint, node, secrets, talos: provider } = args;
   // Secret first. When this throws, Node 20 walks every path to each later promise, and each output multiplies the paths.
   const inputs = pulumi.secret(pulumi.all([secrets.machineSecrets, nextSchematic(args)]));
@@ -116,11 +113,7 @@ export function machineConfiguration(args: MachineConfigurationArgs, parent: pul
 const validated = new WeakMap<TalosSecrets, Map<string, Promise<void>>>();
 
 /** Nodes that are alike share one validation, and its result. */
-function validateOnce(
-  text: string,
-  { node, secrets }: MachineConfigurationArgs,
-  parent: pulumi.Resource,
-): Promise<void> {
+function validateOnce(text: string, { node, secrets }: TalosNodeArgs, parent: pulumi.Resource): Promise<void> {
   const known = validated.get(secrets) ?? new Map<string, Promise<void>>();
   const kind = withoutOwnValues(text, node);
   const validation = known.get(kind) ?? validate(validatablePart(text, node.release.talos), parent);
@@ -128,8 +121,8 @@ function validateOnce(
   return validation;
 }
 
-/** The last validation on each core. One needs 60 MB of memory: a large cluster must not start all of them at once. */
-const validations: Promise<unknown>[] = Array.from({ length: availableParallelism() }, () => Promise.resolve());
+/** One validation for each core. One needs 60 MB of memory: a large cluster must not start all of them at once. */
+const runInTurn = limitAsync(local.run, availableParallelism());
 
 /**
  * A plan validates all nodes before a rollout changes the first one. Other previews work without talosctl. The mode is
@@ -139,11 +132,7 @@ async function validate(text: string, parent: pulumi.Resource): Promise<void> {
   if (pulumi.runtime.isDryRun() && runContext().planOnly !== true) return;
   // The pipe is needed because standard input is a socket, and talosctl cannot open /dev/stdin on one.
   const command = 'cat | "${PROX_OPS_TALOSCTL:-talosctl}" validate --mode cloud --config /dev/stdin';
-  const run = () => local.run({ command, stdin: text, logging: 'none' }, { parent });
-  const before = validations.shift() ?? Promise.resolve();
-  const validation = before.then(run);
-  validations.push(validation.catch(() => undefined));
-  await validation;
+  await runInTurn({ command, stdin: text, logging: 'none' }, { parent });
 }
 
 /** Most likely, a patch is wrong: `config check` has checked the rest of the stack file. The engine prints no stack trace. */

@@ -2,6 +2,8 @@ import { extname } from 'node:path';
 import * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
+import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
+import { memoize } from 'es-toolkit/function/memoize';
 import { hasSecureBoot, ownImageOf } from '../config/nodes/images';
 import { describeImage, TEMPLATE_DISK, type TemplatePlan } from '../config/plan';
 import type { StackConfig, Variant } from '../config/schema';
@@ -11,28 +13,28 @@ import { DELETES_ONLY_ITSELF, ignoredTags, tagsWithOwnership } from './nodeVm';
 import { placeOf } from '../config/nodes/placement';
 import { BUILT_IN_VARIANTS, schematicText } from '../config/nodes/variants';
 import { templateDiskSlot, templateScsiHardware } from '../config/nodes/vmArguments';
-import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import { DeletionGuard } from './lifecycle/deletionGuard';
 import type { OwnerGuards } from './lifecycle/ownerGuards';
+import type { TalosSecrets } from './talosSecrets';
 
-export interface NodeTemplatesArgs {
+/** What the templates and the nodes of a cluster are built with. */
+export interface SharedArgs {
   config: StackConfig;
-  templates: TemplatePlan[];
+  secrets: TalosSecrets;
+  access: pulumi.Output<ClusterAccess>;
   guards: VmGuards;
   ownerGuards: OwnerGuards;
-  /** See `ownerHash`. */
-  owner: pulumi.Output<string | undefined>;
-  access: pulumi.Output<ClusterAccess>;
   proxmox: proxmox.Provider;
   talos: talos.Provider;
 }
+
+type NodeTemplatesArgs = SharedArgs & { templates: TemplatePlan[] };
 
 /** Seconds. All hosts download at once over one line, and a cancelled download starts again at zero. */
 const DOWNLOAD_TIMEOUT = 6 * 3600;
 
 /** Schematics, their images on each host that needs them, and template VMs, for both release slots. */
 export class NodeTemplates extends Component<NodeTemplatesArgs> {
-  private readonly schematics = new Map<Variant, talos.imagefactory.Schematic>();
   private readonly images = new Map<string, proxmox.download.File>();
   private readonly templates = new Map<string, proxmox.VmLegacy>();
 
@@ -52,10 +54,13 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
     return vm;
   }
 
-  /** Schematic id of a variant. */
-  schematicId(variant: Variant): pulumi.Output<string> {
-    return this.schematic(variant).id;
-  }
+  /** Both release slots share a schematic, because extensions depend only on the variant. */
+  readonly schematicId = memoize((variant: Variant): pulumi.Output<string> => {
+    const schematic = schematicText(this.args.config, variant);
+    // An update in place would keep the old id, and nodes use only the id.
+    const options = { parent: this, provider: this.args.talos, replaceOnChanges: ['schematic'] };
+    return new talos.imagefactory.Schematic(`schematic-${variant}`, { schematic }, options).id;
+  });
 
   /** The template VM, as a dependency of its nodes. They are cloned by its fixed id. */
   template(key: string): pulumi.Resource {
@@ -67,24 +72,6 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
   /** The templates of both release slots. */
   all(): pulumi.Resource[] {
     return [...this.templates.values()];
-  }
-
-  /** Both release slots share a schematic, because extensions depend only on the variant. */
-  private schematic(variant: Variant): talos.imagefactory.Schematic {
-    const known = this.schematics.get(variant);
-    if (known) return known;
-    const schematic = new talos.imagefactory.Schematic(
-      `schematic-${variant}`,
-      { schematic: schematicText(this.args.config, variant) },
-      {
-        parent: this,
-        provider: this.args.talos,
-        // An update in place would keep the old id, and nodes use only the id.
-        replaceOnChanges: ['schematic'],
-      },
-    );
-    this.schematics.set(variant, schematic);
-    return schematic;
   }
 
   /** Slots with the same Talos release share the image, because its file name is the same. */
@@ -156,7 +143,7 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
   }
 
   private createTemplate(template: TemplatePlan): proxmox.VmLegacy {
-    const { config, guards, ownerGuards, owner } = this.args;
+    const { config, guards, ownerGuards, secrets } = this.args;
     // The image of an adopted template no longer exists.
     const image = template.found ? undefined : this.image(template);
     const disk = templateDiskSlot(config, template);
@@ -168,7 +155,7 @@ export class NodeTemplates extends Component<NodeTemplatesArgs> {
         nodeName: template.host,
         name: template.name,
         description: built.apply((id) => describeImage(template.release.talos, id)),
-        tags: tagsWithOwnership(['prox-ops', 'template'], owner, template.vmId),
+        tags: tagsWithOwnership(['prox-ops', 'template'], secrets.owner, template.vmId),
         template: true,
         started: false,
         onBoot: false,

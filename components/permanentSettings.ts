@@ -9,8 +9,7 @@ import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import * as pulumi from '@pulumi/pulumi';
 import type { NodePlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
-import { textIn, awaitOutput } from './lifecycle/settingsGuards';
-import { resourceHook } from './lifecycle/mocks';
+import { textIn, awaitOutput, resourceHook } from './lifecycle/hooks';
 
 /**
  * A hook that refuses a machine configuration with other subnets, volumes and the like, already in the preview. For a

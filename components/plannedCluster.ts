@@ -10,16 +10,16 @@ import { forThisRun } from '../config/run/overrides';
 import type { StackConfig } from '../config/schema';
 import type { AddOns } from './addOns';
 import { FirstBuild } from './lifecycle/firstBuild';
-import { vmGuards, type VmGuards } from './lifecycle/vmGuards';
+import { vmGuards } from './lifecycle/vmGuards';
 import { ControlPlane, type BootstrapOutputs } from './controlPlane';
-import { NodeTemplates } from './nodeTemplates';
+import { NodeTemplates, type SharedArgs } from './nodeTemplates';
 import { TalosNode, type JoinSteps } from './talosNode';
 import { TalosSecrets } from './talosSecrets';
 import { hasProxmox } from '../config/nodes/metal';
 import { dependAfter, type Prerequisite } from './after';
 import { refuseUnfinishedRebuild } from '../config/run/rebuildRecord';
 import { etcdGuard } from './lifecycle/etcdGuard';
-import { ownerGuards, type OwnerGuards } from './lifecycle/ownerGuards';
+import { ownerGuards } from './lifecycle/ownerGuards';
 import { guardedNode } from './nodeVm';
 import type { ResourcesOfNode } from './publicTypes';
 import { afterApi, afterResource, unknownIfSkipped, unknownOutput } from './usable';
@@ -56,10 +56,8 @@ export class PlannedCluster {
   private readonly talosNodes = new Map<string, TalosNode>();
   private readonly joinSteps = new Map<string, JoinSteps>();
   private readonly controlPlane: ControlPlane;
-  private readonly talos: talos.Provider;
-  private readonly guards: VmGuards;
-  private readonly ownerGuards: OwnerGuards;
-  private readonly access: pulumi.Output<LifecycleInputs['access']>;
+  /** What the templates and all nodes share. */
+  private readonly shared: SharedArgs;
 
   constructor(
     private readonly args: ClusterArgs,
@@ -68,22 +66,24 @@ export class PlannedCluster {
     this.proxmox = this.createProxmoxProvider();
     const { config, plan, proxmoxToken } = args;
     const { name } = config.cluster;
-    this.talos = new talos.Provider('talos', { imageFactoryUrl: config.talos.imageFactory }, below);
-    this.guards = vmGuards(config.proxmox.endpoint, proxmoxToken, config.releases, async (access, inputs) =>
+    const provider = new talos.Provider('talos', { imageFactoryUrl: config.talos.imageFactory }, below);
+    const guards = vmGuards(config.proxmox.endpoint, proxmoxToken, config.releases, async (access, inputs) =>
       (await import('./replacementWarning.js')).replacementWarning(forThisRun(config), access, inputs),
     );
-    this.secrets = new TalosSecrets(name, { config, plan, provider: this.talos }, below);
-    this.access = this.accessOfSteps();
+    const secrets = (this.secrets = new TalosSecrets(name, { config, plan, provider }, below));
+    const access = this.accessOfSteps();
     const vms = plan.nodes.filter(({ metal }) => !metal).map((node) => ({ ...guardedNode(node), vmId: node.vmId }));
-    this.ownerGuards = ownerGuards(this.access, vms);
-    this.nodeTemplates = this.createTemplates(name);
+    const providers = { proxmox: this.proxmox, talos: provider };
+    this.shared = { config, secrets, access, guards, ownerGuards: ownerGuards(access, vms), ...providers };
+    this.nodeTemplates = new NodeTemplates(`${name}-templates`, { ...this.shared, templates: plan.templates }, below);
     for (const node of plan.nodes) this.describeNode(node);
-    this.controlPlane = new ControlPlane(name, { plan, secrets: this.secrets, provider: this.talos }, below);
+    this.controlPlane = new ControlPlane(name, { plan, secrets, provider }, below);
     this.running = args.beforeKubernetes === true ? undefined : this.startKubernetes(name);
     // Without the bootstrap, that component is empty. So whatever depends on it has no dependency.
     this.bootstrap = this.running?.bootstrap ?? this.controlPlane;
     this.kubeconfig = this.usableKubeconfig();
-    this.talosconfig = afterResource(this.secrets.talosconfig, this.running?.bootstrap ?? this.first().configured);
+    const accepted = this.running?.bootstrap ?? this.describeNode(plan.first).configured;
+    this.talosconfig = afterResource(secrets.talosconfig, accepted);
   }
 
   /**
@@ -113,22 +113,12 @@ export class PlannedCluster {
     );
   }
 
-  private createTemplates(name: string): NodeTemplates {
-    const { config, plan } = this.args;
-    const { guards, ownerGuards, proxmox, talos } = this;
-    const ownership = { owner: this.secrets.owner, access: this.access, ownerGuards };
-    const args = { config, templates: plan.templates, guards, proxmox, talos, ...ownership };
-    return new NodeTemplates(`${name}-templates`, args, this.below);
-  }
-
   /** The first call adds the node to the program, without its join steps. */
   private describeNode(node: NodePlan): TalosNode {
     const known = this.talosNodes.get(node.name);
     if (known) return known;
-    const { config, plan } = this.args;
-    const { nodeTemplates: templates, secrets, guards, ownerGuards, proxmox, talos } = this;
-    const parts = { templates, secrets, access: this.access, guards, ownerGuards, proxmox, talos };
-    const created = new TalosNode({ config, endpoint: plan.endpoint, node, ...parts }, this.below);
+    const args = { ...this.shared, endpoint: this.args.plan.endpoint, node, templates: this.nodeTemplates };
+    const created = new TalosNode(args, this.below);
     this.talosNodes.set(node.name, created);
     return created;
   }
@@ -140,24 +130,17 @@ export class PlannedCluster {
     return steps;
   }
 
-  private first(): TalosNode {
-    const { name } = this.args.plan.first;
-    const first = this.talosNodes.get(name);
-    if (!first) throw new Error(`the plan names ${name} as the first control plane, and no such node exists`);
-    return first;
-  }
-
   /** Bootstraps the cluster and adds the lifecycle steps to its nodes. */
   private startKubernetes(name: string): Running {
     const { config, plan } = this.args;
     const firstBuild = wantsAddOns(plan) ? new FirstBuild() : undefined;
     const awaited = (runContext().beforeBootstrap ?? []).flatMap((node) => this.talosNodes.get(node)?.configured ?? []);
     const asked = { first: targetOf(plan.first), controlPlanes: plan.controlPlanes.map(targetOf) };
-    const guard = etcdGuard(asked, this.access, forThisRun(config).rollout.nodeReadyTimeout, () =>
+    const guard = etcdGuard(asked, this.shared.access, forThisRun(config).rollout.nodeReadyTimeout, () =>
       refuseUnfinishedRebuild(pulumi.getRootDirectory(), pulumi.getStack()),
     );
     const bootstrapped = this.controlPlane.bootstrap(
-      dependAfter(awaited, [this.first().configured]),
+      dependAfter(awaited, [this.describeNode(plan.first).configured]),
       guard,
       firstBuild,
     );

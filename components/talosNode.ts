@@ -1,5 +1,4 @@
-import type * as proxmox from '@muhlba91/pulumi-proxmoxve';
-import type { LifecycleInputs, NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
+import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import type { ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 import { keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { nodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
@@ -14,38 +13,27 @@ import { targetOf } from '../config/plan';
 import { taintsOf } from '../config/values/taints';
 import { furtherOptions, vmNeedsOf, nextVmOf, usesFirewall, vmHardware } from '../config/machines/vmHardware';
 import { dependAfter, type Prerequisite, resolved } from './after';
-import { DataDisk, DataDiskSize } from './lifecycle/dataDisk';
-import { firewallHooks, type FirewallHooks } from './lifecycle/firewallHooks';
-import { diskGuard } from './lifecycle/diskGuard';
+import { DataDisk, DataDiskSize, oldDiskGuards } from './lifecycle/dataDisk';
+import {
+  firewallHooks,
+  type FirewallHooks,
+  systemDiskHook,
+  vmOptionsHook,
+  ownMachineGuard,
+  ownMachineWait,
+} from './lifecycle/machineHooks';
+import { diskGuard } from './lifecycle/vmGuards';
 import { NodeIdentity } from './lifecycle/nodeIdentity';
 import { RESOURCE_OF } from './lifecycle/steps';
 import { settingsGuards, type SettingsGuards } from './lifecycle/settingsGuards';
 import { forThisRun } from '../config/run/overrides';
 import { permanentSettingsGuard } from './permanentSettings';
 import { withoutNewPlaceholders } from './placeholderGuard';
-import { systemDiskHook } from './lifecycle/systemDisk';
-import type { VmGuards } from './lifecycle/vmGuards';
-import {
-  MachineConfiguration,
-  machineConfiguration,
-  nextSchematic,
-  type MachineConfigurationArgs,
-} from './machineConfiguration';
-import { vmOptionsHook } from './lifecycle/vmOptions';
+import { MachineConfiguration, machineConfiguration, nextSchematic, type TalosNodeArgs } from './machineConfiguration';
 import { guardedNode, tagsWithOwnership, nodeDescription, NodeVm, nodeVmArgs, recordedHardware } from './nodeVm';
 import type { DataDiskPlan } from '../config/nodes/placement';
-import { ownMachineGuard, ownMachineWait } from './lifecycle/bootWait';
 import { WHILE_OFF } from '../config/planner/vmProperties';
 import { DeletionGuard } from './lifecycle/deletionGuard';
-import { oldDiskGuards } from './lifecycle/oldDiskGuard';
-import type { OwnerGuards } from './lifecycle/ownerGuards';
-
-export interface TalosNodeArgs extends MachineConfigurationArgs {
-  guards: VmGuards;
-  ownerGuards: OwnerGuards;
-  access: pulumi.Output<LifecycleInputs['access']>;
-  proxmox: proxmox.Provider;
-}
 
 /** The first and the last of a node's join steps. */
 export interface JoinSteps {
@@ -63,7 +51,6 @@ export class TalosNode extends pulumi.ComponentResource {
   readonly configured: talos.machine.ConfigurationApply;
   readonly vm: NodeVm | undefined;
   private readonly machine: pulumi.Output<string>;
-  private readonly deletionGuard: DeletionGuard | undefined;
   /** The id of its VM, or a constant. */
   private readonly machineId: pulumi.Output<string>;
   private readonly identity: NodeIdentity;
@@ -91,9 +78,10 @@ export class TalosNode extends pulumi.ComponentResource {
       : { beforeVm: [], beforeConfiguration: [] };
     this.vm = args.node.metal ? undefined : this.createVm();
     this.machineId = this.vm?.id ?? pulumi.output('metal');
-    this.deletionGuard = this.vm && this.createDeletionGuard();
+    const doomed = { vm: this.machineId, guarded: guardedNode(args.node), access: args.access };
+    const deletionGuard = this.vm && new DeletionGuard(`${args.node.name}-vm`, doomed, { parent: this });
     for (const disk of args.node.dataDisks) this.createDataDiskSize(disk);
-    this.configured = this.createConfiguration();
+    this.configured = this.createConfiguration([this.vm ?? this.identity, ...(deletionGuard ? [deletionGuard] : [])]);
   }
 
   /**
@@ -230,13 +218,7 @@ export class TalosNode extends pulumi.ComponentResource {
     return new NodeVm(node, { ...args, tags }, options);
   }
 
-  private createDeletionGuard(): DeletionGuard {
-    const { node, access } = this.args;
-    const args = { vm: this.machineId, guarded: guardedNode(node), access };
-    return new DeletionGuard(`${node.name}-vm`, args, { parent: this });
-  }
-
-  private createConfiguration(): MachineConfiguration {
+  private createConfiguration(dependsOn: pulumi.Resource[]): MachineConfiguration {
     const { node, secrets, ownerGuards } = this.args;
     // With an address that depends on the VM, the configuration is replaced together with the VM.
     const address = this.machineId.apply(() => (node.kept ?? node).address);
@@ -253,7 +235,7 @@ export class TalosNode extends pulumi.ComponentResource {
       {
         parent: this,
         provider: this.args.talos,
-        dependsOn: [this.vm ?? this.identity, ...(this.deletionGuard ? [this.deletionGuard] : [])],
+        dependsOn,
         hooks: {
           beforeCreate: [
             ...this.firewall.beforeConfiguration,

@@ -6,7 +6,7 @@ import type { ClusterPlan } from '../config/plan';
 import { isSopsFile } from '../config/reading/sops';
 import type { StackConfig } from '../config/schema';
 import { ownerHash } from '@prox-ops/operations/clients/proxmox/ownershipTag';
-import { resourceHook } from './lifecycle/mocks';
+import { resourceHook } from './lifecycle/hooks';
 
 export interface TalosSecretsArgs {
   config: StackConfig;

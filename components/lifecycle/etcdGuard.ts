@@ -5,8 +5,7 @@ import { awaitConfiguredMachine } from '@prox-ops/operations/node/ownMachine';
 import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import type { ClusterAccess, NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import * as pulumi from '@pulumi/pulumi';
-import { awaitOutput } from './settingsGuards';
-import { resourceHook } from './mocks';
+import { awaitOutput, resourceHook } from './hooks';
 
 /**
  * A hook that lets the provider bootstrap etcd only on the first control plane, and only if none has its data.

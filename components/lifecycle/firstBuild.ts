@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import * as pulumi from '@pulumi/pulumi';
 import { OwnResource } from './ownResource';
-import { resourceHook } from './mocks';
+import { resourceHook } from './hooks';
 
 /** Milliseconds. The engine creates no mark while the hook has its only worker, or after another resource has failed. */
 const MARKS_WITHIN = 30_000;

@@ -12,8 +12,7 @@ import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import { messageOf } from '@prox-ops/operations/runtime/errors';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import * as pulumi from '@pulumi/pulumi';
-import { awaitOutput } from './settingsGuards';
-import { resourceHook } from './mocks';
+import { awaitOutput, resourceHook } from './hooks';
 
 /** Hooks that run before the update uses the API of a new cluster. */
 export interface KubernetesGuards {

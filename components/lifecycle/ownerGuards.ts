@@ -16,8 +16,7 @@ import { refuseForeignUpdate } from '@prox-ops/operations/deletion/proof';
 import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import type * as pulumi from '@pulumi/pulumi';
-import { textIn, awaitOutput } from './settingsGuards';
-import { resourceHook } from './mocks';
+import { textIn, awaitOutput, resourceHook } from './hooks';
 
 /** Hooks that keep an update from changing what belongs to another cluster, also in a direct `pulumi up`. */
 export interface OwnerGuards {

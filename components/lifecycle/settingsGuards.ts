@@ -7,7 +7,7 @@ import * as pulumi from '@pulumi/pulumi';
 import { withRemedy } from '@prox-ops/operations/runtime/errors';
 import { type HarmfulStep, permissionIn, requirePermission } from '@prox-ops/operations/step/permitted';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
-import { resourceHook } from './mocks';
+import { resourceHook, awaitOutput, textIn } from './hooks';
 
 /** Hooks that let the new settings of running nodes reach one node at a time, and only as a run has planned. */
 export type SettingsGuards = Record<'beforeConfiguration' | 'beforeVm' | 'afterVm', pulumi.ResourceHook>;
@@ -67,14 +67,4 @@ function queue(): OneByOne {
   // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded only when a hook has work
   const operations = require('@prox-ops/operations/methods/settings/oneByOne') as { OneByOne: typeof OneByOne };
   return (oneByOne ??= new operations.OneByOne({ report: (line) => void pulumi.log.info(line) }));
-}
-
-/** A hook gets a secret as an output, or in a wrapper from older releases of the SDK. */
-export function textIn(inputs: Record<string, unknown> | undefined): Promise<string> {
-  const text = pulumi.runtime.unwrapRpcSecret(inputs?.['machineConfigurationInput'] ?? '') as pulumi.Input<string>;
-  return awaitOutput(pulumi.output(text));
-}
-
-export function awaitOutput<T>(output: pulumi.Output<T>): Promise<T> {
-  return new Promise((resolve) => output.apply(resolve));
 }

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
 import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
-import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
 import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import {
   assertImageExists,
@@ -17,10 +16,11 @@ import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import { speedLimitsIn } from '@prox-ops/operations/vmOptions/vmOptions';
 import * as pulumi from '@pulumi/pulumi';
-import { awaitOutput } from './settingsGuards';
-import { finishSystemDisk } from './systemDisk';
 import { CloneQueue } from '@prox-ops/operations/vm/cloneQueue';
-import { resourceHook } from './mocks';
+import { giveOwnSystemDisk } from '@prox-ops/operations/vm/ownSystemDisk';
+import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
+import { limitAsync } from 'es-toolkit/promise/limitAsync';
+import { awaitOutput, resourceHook, writerOf } from './hooks';
 
 /**
  * Checks that the engine runs right before it creates or changes a VM, with `prox-ops` and with plain `pulumi up`. They are
@@ -38,6 +38,8 @@ export interface VmGuards {
 }
 
 type HookArgs = pulumi.ResourceHookArgs;
+/** The inputs of a VM, as a hook gets them. */
+type VmInputs = Partial<pulumi.Unwrap<VmLegacyArgs>>;
 
 /** @param token secret: USER@REALM!ID=UUID @param warningFor what a direct preview says about a VM with these inputs. */
 export function vmGuards(
@@ -82,7 +84,7 @@ export function vmGuards(
     await assertComplete(proxmox, old);
     if (isDeepStrictEqual(disksIn(oldInputs), disksIn(newInputs))) return;
     await assertNoOtherDisks(proxmox, next);
-    await spellOutAio(new ProxmoxWriter(endpoint, proxmox.token, realClock), old, next);
+    await spellOutAio(writerOf(proxmox), old, next);
   });
   const growsOnly = resourceHook(
     'disks-grow-only',
@@ -94,35 +96,26 @@ export function vmGuards(
     { onDryRun: true },
   );
   const isFresh = resourceHook('image-is-fresh', async ({ newInputs }: HookArgs) => {
-    const url = String(field(newInputs, 'url'));
+    const image = newInputs as Record<'url' | 'nodeName' | 'datastoreId' | 'fileName', string>;
+    const { url, nodeName: host, datastoreId: storage, fileName: file } = image;
     const slot = (['a', 'b'] as const).find((one) => url.includes(`/${releases[one]?.talos}/`));
     await assertImageExists(url, slot, { report: (message) => void pulumi.log.info(HOOK_PROGRESS + message) });
-    await removeStaleImage(await access(), {
-      host: String(field(newInputs, 'nodeName')),
-      storage: String(field(newInputs, 'datastoreId')),
-      file: String(field(newInputs, 'fileName')),
-    });
+    await removeStaleImage(await access(), { host, storage, file });
   });
   let clones: CloneQueue | undefined;
   const canClone = resourceHook('template-can-be-cloned', async ({ name, newInputs }: HookArgs) => {
     const { vmId, node, host, disks } = guardedVm(newInputs, name);
-    const { vmId: template, full } = field(newInputs, 'clone') as { vmId: number; full?: boolean };
-    const { endpoint, token } = await access();
-    clones ??= new CloneQueue(new ProxmoxWriter(endpoint, token, realClock), realClock);
+    const { vmId: template, full } = newInputs?.['clone'] as { vmId: number; full?: boolean };
+    const proxmox = await access();
+    clones ??= new CloneQueue(writerOf(proxmox), realClock);
     const report = (message: string): void => void pulumi.log.info(`[${node}] ${message}`);
     // Before it joins the queue, because the next clone does not wait long for this one to begin.
-    await operations().waitUntilChangeable({ endpoint, token }, template, report);
+    await operations().waitUntilChangeable(proxmox, template, report);
     if (full === true) await clones.awaitTurn({ vmId, host, storage: disks[0]?.storage ?? '' });
-    await operations().waitUntilChangeable({ endpoint, token }, template, report);
+    await operations().waitUntilChangeable(proxmox, template, report);
   });
   // The templates of both slots may need the same file, and Proxmox refuses a second download.
-  let downloads = Promise.resolve();
-  const restore = async (image: ImageSource): Promise<void> => {
-    const api = new ProxmoxWriter(endpoint, await awaitOutput(token), realClock);
-    const download = downloads.then(() => restoreImage(api, image));
-    downloads = download.catch(() => undefined);
-    return download;
-  };
+  const restore = limitAsync(async (image: ImageSource) => restoreImage(writerOf(await access()), image), 1);
   return {
     vm: { beforeCreate: [canBeCreated], beforeUpdate: [growsOnly, isComplete] },
     canClone,
@@ -132,12 +125,10 @@ export function vmGuards(
 }
 
 /** After a killed run, the provider would start a VM that still awaits its system disk. */
-async function finishIfBegun(access: ProxmoxAccess, vm: GuardedVm, inputs: unknown): Promise<void> {
+async function finishIfBegun(access: ProxmoxAccess, vm: GuardedVm, { tags, clone }: VmInputs = {}): Promise<void> {
   const { name, vmId, host, disks } = vm;
-  const tags = (field(inputs, 'tags') ?? []) as string[];
-  const templateVmId = Number(field(field(inputs, 'clone'), 'vmId'));
-  if (disks[0] && tags.includes(AWAITS_DISK))
-    await finishSystemDisk(access, { name, vmId, host, templateVmId, disk: disks[0] });
+  if (disks[0] && tags?.includes(AWAITS_DISK))
+    await giveOwnSystemDisk(writerOf(access), { name, vmId, host, templateVmId: Number(clone?.vmId), disk: disks[0] });
 }
 
 /** Loaded only when a hook runs. */
@@ -146,59 +137,45 @@ function operations(): typeof VmGuard {
   return require('@prox-ops/operations/vm/vmGuard') as typeof VmGuard;
 }
 
-interface DiskInput {
-  interface: string;
-  size: number;
-  datastoreId: string;
-  pathInDatastore?: string;
-}
-
 /** @param resource its name in the program. */
-function guardedVm(inputs: unknown, resource: string): GuardedVm {
-  const smbios = field(inputs, 'smbios') as { uuid?: string } | undefined;
-  const disks = (field(inputs, 'disks') ?? []) as DiskInput[];
-  const {
-    cores = 1,
-    sockets = 1,
-    type,
-  } = (field(inputs, 'cpu') ?? {}) as { cores?: number; sockets?: number; type?: string };
-  const nics = (field(inputs, 'networkDevices') ?? []) as { bridge: string; mtu?: number }[];
-  const cloudInitStorage = field(field(inputs, 'initialization'), 'datastoreId');
-  const pool = (field(inputs, 'poolId') ?? '') as string;
+function guardedVm(inputs: VmInputs = {}, resource: string): GuardedVm {
+  const { name, smbios, poolId: pool } = inputs;
+  const template = inputs.template === true;
+  const { cores = 1, sockets = 1, type } = inputs.cpu ?? {};
+  const nics = (inputs.networkDevices ?? []) as { bridge: string; mtu?: number }[];
+  const cloudInitStorage = inputs.initialization?.datastoreId;
   return {
-    vmId: Number(field(inputs, 'vmId')),
-    name: String(field(inputs, 'name')),
-    node: resource.endsWith('-vm') ? resource.slice(0, -'-vm'.length) : String(field(inputs, 'name')),
-    host: String(field(inputs, 'nodeName')),
-    template: field(inputs, 'template') === true,
-    disks: disks.map(({ interface: slot, size, datastoreId, pathInDatastore: path }) => ({
+    vmId: Number(inputs.vmId),
+    name: String(name),
+    node: resource.endsWith('-vm') ? resource.slice(0, -'-vm'.length) : String(name),
+    host: String(inputs.nodeName),
+    template,
+    disks: (inputs.disks ?? []).map(({ interface: slot, size, datastoreId, pathInDatastore: path }) => ({
       interface: slot,
       size: Number(size),
-      storage: datastoreId,
+      storage: datastoreId as string,
       ...(path !== undefined && { path }),
     })),
     cores: cores * sockets,
-    ...(type !== undefined && field(inputs, 'template') !== true && { cpuType: type }),
+    ...(type !== undefined && !template && { cpuType: type }),
     bridges: nics.map(({ bridge }) => bridge),
     mtus: nics.flatMap(({ bridge, mtu }) => (mtu === undefined ? [] : [{ bridge, mtu }])),
-    pci: mappingsIn(inputs, 'hostpcis'),
-    usb: mappingsIn(inputs, 'usbs'),
-    directories: mappingsIn(inputs, 'virtiofs'),
-    ...(pool !== '' && { pool }),
+    pci: mappingsIn(inputs.hostpcis),
+    usb: mappingsIn(inputs.usbs),
+    directories: mappingsIn(inputs.virtiofs),
+    ...(pool && { pool }),
     ...(smbios?.uuid !== undefined && { uuid: smbios.uuid }),
     ...(typeof cloudInitStorage === 'string' && { cloudInitStorage }),
   };
 }
 
-function mappingsIn(inputs: unknown, devices: string): string[] {
-  return ((field(inputs, devices) ?? []) as { mapping?: string }[]).flatMap(({ mapping = '' }) =>
-    mapping === '' ? [] : [mapping],
-  );
+function mappingsIn(devices: { mapping?: string | undefined }[] | undefined): string[] {
+  return (devices ?? []).flatMap(({ mapping }) => mapping || []);
 }
 
 /** What the program sets for each disk. A speed without limits is the same as none. */
-function disksIn(inputs: unknown): object[] {
-  return (withoutDefaults(field(inputs, 'disks') ?? []) as object[]).map((disk) => ({
+function disksIn({ disks }: VmInputs = {}): object[] {
+  return (withoutDefaults(disks ?? []) as object[]).map((disk) => ({
     ...disk,
     speed: speedLimitsIn(disk),
   }));
@@ -216,6 +193,12 @@ function assertDisksGrow({ name, node = name, disks }: GuardedVm, wanted: Guarde
   }
 }
 
-function field(inputs: unknown, name: string): unknown {
-  return (inputs as Record<string, unknown> | undefined)?.[name];
+/** Refuses to create a VM that has no template, already in the preview. The plan of a rollout decides that itself. */
+export function diskGuard(node: string, refusal: string): pulumi.ResourceHook {
+  const refuse = (): void => {
+    const { planOnly, acceptUsedIds } = runContext();
+    // `adopt` previews each VM before it imports it.
+    if (!pulumi.runtime.isDryRun() || (planOnly !== true && acceptUsedIds !== true)) throw new Error(refusal);
+  };
+  return resourceHook(`${node}-has-disk-image`, refuse, { onDryRun: true });
 }

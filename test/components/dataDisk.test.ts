@@ -1,7 +1,7 @@
 /* eslint-disable @typescript-eslint/no-explicit-any -- inputs as providers get them, which have no types */
 import assert from 'node:assert/strict';
 import * as pulumi from '@pulumi/pulumi';
-import { awaitOutput } from '../../components/lifecycle/settingsGuards';
+import { awaitOutput } from '../../components/lifecycle/hooks';
 import { nodeVmArgs } from '../../components/nodeVm';
 import { planCluster } from '../../config/plan';
 import { configuration, Recording } from './support/recording';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { TalosCli } from '@prox-ops/operations/clients/talos';
 import * as pulumi from '@pulumi/pulumi';
 import { stringify } from 'yaml';
-import { awaitOutput } from '../../components/lifecycle/settingsGuards';
+import { awaitOutput } from '../../components/lifecycle/hooks';
 import { placeholderRefusal, withoutNewPlaceholders } from '../../components/placeholderGuard';
 import { planCluster } from '../../config/plan';
 import { validate } from '../../config/validate';

@@ -1,0 +1,34 @@
+import * as pulumi from '@pulumi/pulumi';
+import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
+import { realClock } from '@prox-ops/operations/runtime/time/clock';
+import type { ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
+
+/** Whether a unit test has called `pulumi.runtime.setMocks`. No engine is then connected, so nothing can be changed. */
+export function hasMocks(): boolean {
+  return 'mocks' in (pulumi.runtime.getMonitor() ?? {});
+}
+
+/** Makes every hook of the components. Pulumi's mocks cannot register one, and would never run it. */
+export function resourceHook(
+  name: string,
+  callback: pulumi.ResourceHookFunction,
+  opts?: pulumi.ResourceHookOptions,
+): pulumi.ResourceHook {
+  if (!hasMocks()) return new pulumi.ResourceHook(name, callback, opts);
+  // Every version of the SDK takes an object with this field for a hook that is registered.
+  return { name, callback, opts, __pulumiResourceHook: true } as pulumi.ResourceHook;
+}
+
+/** A hook gets a secret as an output, or in a wrapper from older releases of the SDK. */
+export function textIn(inputs: Record<string, unknown> | undefined): Promise<string> {
+  const text = pulumi.runtime.unwrapRpcSecret(inputs?.['machineConfigurationInput'] ?? '') as pulumi.Input<string>;
+  return awaitOutput(pulumi.output(text));
+}
+
+export function awaitOutput<T>(output: pulumi.Output<T>): Promise<T> {
+  return new Promise((resolve) => output.apply(resolve));
+}
+
+export function writerOf({ endpoint, token }: ProxmoxAccess): ProxmoxWriter {
+  return new ProxmoxWriter(endpoint, token, realClock);
+}

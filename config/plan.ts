@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import type { ChangedInPlace } from '@prox-ops/operations/runtime/contract/runContext';
+import { uniqBy } from 'es-toolkit/array/uniqBy';
 import { installedAutomation } from './addOns/installed';
 import { hasSecureBoot, ownImageOf, whyNoDisk } from './nodes/images';
 import { urlHost } from './values/ip';
@@ -346,13 +347,12 @@ function linkOf({ vlan, mtu }: Partial<Record<'vlan' | 'mtu', number | undefined
 
 /** Templates of both slots, on each host that needs the variant, so that the previous release stays bootable. */
 function planTemplates(config: StackConfig): TemplatePlan[] {
-  const needed = new Map<string, { host: string; variant: Variant }>();
-  for (const node of Object.values(config.nodes).filter(({ metal }) => !metal))
-    needed.set(`${node.host} ${node.variant}`, { host: node.host, variant: node.variant });
+  const vms = Object.values(config.nodes).filter(({ metal }) => !metal);
+  const needed = uniqBy(vms, ({ host, variant }) => `${host} ${variant}`);
   return (['a', 'b'] as const).flatMap((slot) => {
     if (!config.releases[slot]) return [];
     const release = releaseOf(config, slot);
-    return [...needed.values()]
+    return needed
       .filter(({ variant }) => !whyNoDisk(config, { slot, variant }))
       .map(({ host, variant }) => planTemplate(config, slot, release, host, variant))
       .sort((left, right) => left.vmId - right.vmId);

@@ -44,9 +44,38 @@ export function catalog(): Record<AnyToolName, ToolSpec> {
     'kube-controller-manager': kubernetes('kube-controller-manager'),
     'kube-scheduler': kubernetes('kube-scheduler'),
     kubectl: kubernetes('kubectl'),
-    kwok: kwok(),
-    versitygw: versitygw(),
-    actionlint: actionlint(),
+    kwok: {
+      name: 'kwok',
+      version: KWOK,
+      accepts: sameMinor(KWOK),
+      probe: { args: ['--version'], pattern: /kwok version (v?\d\S*)/ },
+      // No download: kwok releases have no checksums.
+      recipe: { moduleDir: goModule('kwok'), minutes: 3, packagePath: 'sigs.k8s.io/kwok/cmd/kwok', ldflags: '' },
+    },
+    // The Versity S3 gateway, an S3 server that stores objects in a folder.
+    versitygw: {
+      name: 'versitygw',
+      version: VERSITYGW,
+      accepts: sameMinor(VERSITYGW),
+      probe: { args: ['--version'], pattern: /^Version\s*:\s*(v\S+)/m },
+      // No download: releases are one archive per distribution, without a common checksum file.
+      recipe: {
+        moduleDir: goModule('versitygw'),
+        packagePath: 'github.com/versity/versitygw/cmd/versitygw',
+        ldflags: `-X main.Version=${VERSITYGW}`,
+      },
+    },
+    actionlint: {
+      name: 'actionlint',
+      version: ACTIONLINT,
+      accepts: sameMinor(ACTIONLINT),
+      probe: { args: ['-version'], pattern: /^v?(\d\S*)/m },
+      recipe: {
+        moduleDir: goModule('actionlint'),
+        packagePath: 'github.com/rhysd/actionlint/cmd/actionlint',
+        ldflags: `-X github.com/rhysd/actionlint.version=${ACTIONLINT.slice(1)}`,
+      },
+    },
   };
 }
 
@@ -140,45 +169,4 @@ function kubernetesVersionFlags(): string {
   return ['k8s.io/component-base/version', 'k8s.io/client-go/pkg/version']
     .flatMap((path) => values.map((value) => `-X ${path}.${value}`))
     .join(' ');
-}
-
-function kwok(): ToolSpec {
-  return {
-    name: 'kwok',
-    version: KWOK,
-    accepts: sameMinor(KWOK),
-    probe: { args: ['--version'], pattern: /kwok version (v?\d\S*)/ },
-    // No download: kwok releases have no checksums.
-    recipe: { moduleDir: goModule('kwok'), minutes: 3, packagePath: 'sigs.k8s.io/kwok/cmd/kwok', ldflags: '' },
-  };
-}
-
-function actionlint(): ToolSpec {
-  return {
-    name: 'actionlint',
-    version: ACTIONLINT,
-    accepts: sameMinor(ACTIONLINT),
-    probe: { args: ['-version'], pattern: /^v?(\d\S*)/m },
-    recipe: {
-      moduleDir: goModule('actionlint'),
-      packagePath: 'github.com/rhysd/actionlint/cmd/actionlint',
-      ldflags: `-X github.com/rhysd/actionlint.version=${ACTIONLINT.slice(1)}`,
-    },
-  };
-}
-
-/** The Versity S3 gateway, an S3 server that stores objects in a folder. */
-function versitygw(): ToolSpec {
-  return {
-    name: 'versitygw',
-    version: VERSITYGW,
-    accepts: sameMinor(VERSITYGW),
-    probe: { args: ['--version'], pattern: /^Version\s*:\s*(v\S+)/m },
-    // No download: releases are one archive per distribution, without a common checksum file.
-    recipe: {
-      moduleDir: goModule('versitygw'),
-      packagePath: 'github.com/versity/versitygw/cmd/versitygw',
-      ldflags: `-X main.Version=${VERSITYGW}`,
-    },
-  };
 }

@@ -3,12 +3,10 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { rolloutFeatures } from '../addOns/installed';
 import { driverHosts, HOSTS_FOR_HANDOVER } from '../machines/driverHosts';
 import { appendedLists } from '../patches/appended';
-import { missingDns } from '../patches/clusterDns';
-import { documentsForControlPlanes } from '../patches/controlPlaneDocuments';
+import { missingDns, unchosenKubeProxy, loadBalancerLabel } from '../patches/services';
+import { documentsForControlPlanes } from '../patches/ineffective';
 import { selectorsWithoutMatch } from '../patches/diskSelectors';
 import { repeatedInterfaces } from '../patches/interfaces';
-import { unchosenKubeProxy } from '../patches/kubeProxy';
-import { loadBalancerLabel } from '../patches/loadBalancerLabel';
 import { overriddenKeys } from '../patches/overriddenKeys';
 import { overwrittenSettings } from '../patches/overwritten';
 import { missingKernelArguments } from '../patches/kernelArguments';
@@ -21,7 +19,7 @@ import { variantExtensions, getsNvidiaSetup } from '../nodes/variants';
 import { noDiskFor, noNewVm } from '../nodes/images';
 import { onlyVms } from '../nodes/metal';
 import { controlPlanesPerHost } from '../values/capacity';
-import { dataDisksOnOneHost } from './oneHost';
+import { plannedDataDisks } from '../nodes/placement';
 
 /** Warnings about a valid configuration. */
 export function configWarnings(config: StackConfig): Problem[] {
@@ -122,4 +120,18 @@ function* installersWithoutDigest({ releases }: StackConfig): Generator<Problem>
     const text = `A new build with the tag of ${installer} changes no node, and a rollback may not find the old one. Add its digest: @sha256:...`;
     yield new Problem(['releases', active, 'images', variant, 'installer'], 'a digest', installer, text);
   }
+}
+
+/** A stack file does not say which storages are shared. `verify` asks Proxmox. */
+function dataDisksOnOneHost(config: StackConfig): Problem[] {
+  const nodes = Object.entries(config.nodes).filter(
+    ([, node]) => node.metal ?? plannedDataDisks(config, node).length > 0,
+  );
+  const [host, ...others] = new Set(nodes.map(([, node]) => node.host));
+  if (!host || others.length > 0 || nodes.length < 2 || config.proxmox.hosts.length < 2) return [];
+  const names = nodes.map(([name]) => name);
+  const sentence =
+    `Every copy of a replicated volume would be lost with ${host}, because all nodes with a data disk (${named(names)}) ` +
+    'are on that host. Move one of them to another host, unless their disks are on a shared storage.';
+  return [new Problem(['nodes', names.at(-1)!, 'host'], 'data disks on two hosts', `all on ${host}`, sentence)];
 }

@@ -1,8 +1,7 @@
+import type { Trigger } from './rolloutWorkflow';
+
 /** Where External Secrets finds a secret. */
-export interface StoredSecret {
-  secretStore?: { name: string; kind: string } | undefined;
-  secretKey?: string | undefined;
-}
+type StoredSecret = Pick<Trigger, 'secretStore' | 'secretKey'>;
 
 export const EXTERNAL_SECRET = { apiVersion: 'external-secrets.io/v1', kind: 'ExternalSecret' };
 

@@ -28,7 +28,7 @@ interface Parameter {
 }
 
 /** Parameters of a submission, with the names of the orchestrator that prox-ops replaced. */
-export function rolloutParameters({ cluster, linstor, nodes }: StackConfig): Parameter[] {
+function rolloutParameters({ cluster, linstor, nodes }: StackConfig): Parameter[] {
   const timeFor = (role: string, least: number): string =>
     `${Math.max(least, MINUTES_PER_NODE * Object.values(nodes).filter((node) => node.role === role).length)}m`;
   const settings: [string, string, string][] = [
@@ -95,11 +95,7 @@ export function argoRolloutWorkflow(config: StackConfig, trigger: Trigger, accou
 function steps(entrypoint: string) {
   const part = (name: string, nodes: string, limit: string) => {
     const time = entrypoint === UNATTENDED ? '--unattended' : `--time-limit={{workflow.parameters.${limit}}}`;
-    const parameters = [
-      { name: 'nodes', value: nodes },
-      { name: 'time', value: time },
-    ];
-    return [{ name, template: 'roll', arguments: { parameters } }];
+    return rollStep(name, nodes, time);
   };
   const both = ['control-planes', 'workers'].map((name) => `steps['${name}'].outputs.parameters.summary`);
   return {
@@ -115,17 +111,19 @@ function steps(entrypoint: string) {
 
 /** One pod, because most of these runs find no open window. */
 function scheduled(): object {
-  const parameters = [
-    { name: 'nodes', value: '--only-in-windows' },
-    { name: 'time', value: '--unattended' },
-  ];
   return {
     name: SCHEDULED,
-    steps: [[{ name: 'nodes', template: 'roll', arguments: { parameters } }]],
+    steps: [rollStep('nodes', '--only-in-windows', '--unattended')],
     outputs: {
       parameters: [{ name: 'summary', valueFrom: { expression: "steps['nodes'].outputs.parameters.summary" } }],
     },
   };
+}
+
+/** @param nodes and @param time are flags of `prox-ops roll`. */
+function rollStep(name: string, nodes: string, time: string) {
+  const parameters = Object.entries({ nodes, time }).map(([name, value]) => ({ name, value }));
+  return [{ name, template: 'roll', arguments: { parameters } }];
 }
 
 function roll(parameters: Parameter[], trigger: Trigger) {

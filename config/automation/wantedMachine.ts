@@ -1,10 +1,10 @@
-import { createHash } from 'node:crypto';
 import { machinePatches } from '../machines/machinePatches';
 import { vmHardware } from '../machines/vmHardware';
 import { hasSecureBoot } from '../nodes/images';
 import { schematicText } from '../nodes/variants';
 import type { NodePlan } from '../plan';
 import type { StackConfig } from '../schema';
+import { jsonDigest } from '../nodes/optionalDevices';
 
 /**
  * A digest of what the program builds a node from, which is what the planner compares with the state. It lets two stack
@@ -21,5 +21,5 @@ export function machineDigest(config: StackConfig, node: NodePlan): string {
     machinePatches(config, node, ''),
     node.metal ? undefined : vmHardware({ ...config, proxmox }, node),
   ];
-  return createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 12);
+  return jsonDigest(parts);
 }

@@ -3,24 +3,24 @@ import { grouped, type Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { masqueradingRule } from './ciliumMasquerading';
 import { ciliumDisagreements, faultyCiliumRelease } from './ciliumValues';
-import { disksByName } from './diskNames';
-import { foreignDnsAddress, wrongNameServers } from './dnsAddress';
+import { disksByName, twoInstallDisks } from './disks';
+import { foreignDnsAddress, wrongNameServers, searchDomainOfDhcp } from './dns';
 import { waitingExtensions } from './extensions';
 import { refusedFiles } from './files';
 import { closedPorts } from './firewall';
-import { foreignAddresses } from './foreignAddress';
-import { twoInstallDisks } from './installDisk';
-import { ipvsWithoutModules } from './ipvs';
-import { missingOptions, pinnedImages, quotedKubeletSettings } from './kubernetesOptions';
-import { refusedKubeletLabels, refusedLabels, takenRegion } from './labels';
+import { foreignAddresses, addressAboveNic, lowerAddress } from './addresses';
+import {
+  ipvsWithoutModules,
+  missingOptions,
+  pinnedImages,
+  quotedKubeletSettings,
+  collidingFlags,
+} from './kubernetesOptions';
+import { refusedKubeletLabels, refusedLabels, takenRegion, refusedTaints } from './labels';
 import { patchedMachines, type PatchedMachine } from './machine';
 import { nicsOfAddOnsRule } from './nicNames';
 import { unreadableDocuments, untestedTalos } from './newDocuments';
-import { collidingFlags } from './newFlags';
-import { addressAboveNic, lowerAddress } from './ownNetwork';
 import { runtimeConfigRule } from './runtimeConfig';
-import { refusedTaints } from './taints';
-import { searchDomainOfDhcp } from './searchDomain';
 import { placeholderRule, type IsMeant } from './templates';
 
 /**

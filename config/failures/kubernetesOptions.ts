@@ -5,8 +5,11 @@ import {
   refusesText,
   type RefusedOption,
 } from '@prox-ops/operations/preflight/rules/versions/kubernetesOptions';
+import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
+import { hasFamily } from '@prox-ops/operations/talosForm/places';
+import semver from 'semver';
 import { withoutDecrypted } from '../reading/sops';
-import { mapping, textsIn } from '../reading/values';
+import { mapping, textsIn, listOf, valueAt } from '../reading/values';
 import { Problem } from '../problem';
 import type { PatchedMachine } from './machine';
 
@@ -131,4 +134,57 @@ function unchecked(name: string, release: string, at: PropertyKey[]): Problem {
       `The flags and feature gates of ${name} on ${nodes} were not fully checked, because prox-ops has no list for ${release}.`,
     { remedy: 'Compare them with the changelog of Kubernetes.' },
   );
+}
+
+const MASK = 'node-cidr-mask-size';
+
+/** Flags of the control plane that worked up to Talos 1.13, and collide with those that Talos 1.14 sets. */
+export function* collidingFlags({ node, documents, setting, placeOf }: PatchedMachine): Generator<Problem> {
+  const { talos } = node.release;
+  if (node.role !== 'controlplane' || !readsNewForm(talos)) return;
+  const failure = (section: string, flag: string, component: string, why: string, remedy: string): Problem =>
+    new Problem(
+      placeOf(`"${flag}"`, section),
+      `flags that ${component} can have with Talos ${talos}`,
+      `flag --${flag}`,
+      (nodes) => `${component} would not start on ${nodes} with Talos ${talos}, because ${why}.`,
+      { certain: 'always', remedy },
+    );
+
+  const hasAuthentication = documents.some(({ kind }) => /^Kube(APIServer|Authentication)Config$/.test(String(kind)));
+  const denied = {
+    'tls-min-version': 'Remove it. The API server then accepts only TLS 1.3.',
+    ...(hasAuthentication && {
+      'authentication-config': 'Move the content of its file to a KubeAuthenticationConfig.',
+    }),
+  };
+  for (const [flag, remedy] of Object.entries(denied))
+    if (flag in mapping(setting('cluster.apiServer.extraArgs')))
+      yield failure('cluster.apiServer', flag, 'kube-apiserver', `Talos denies the flag --${flag}`, remedy);
+
+  const flags = mapping(setting('cluster.controllerManager.extraArgs'));
+  // Only the controller that gives nodes their pod subnets reads the masks.
+  const allocates =
+    setting('machine.controlPlane.controllerManager.disabled') !== true &&
+    String(flags['allocate-node-cidrs']) !== 'false' &&
+    !/(^|,)-node-?ipam/.test(String(flags['controllers']));
+  if (!allocates || !(MASK in flags)) return;
+  const ofFamily = `${MASK}-ipv${hasFamily(setting('cluster.network.podSubnets'), 4) ? 4 : 6}`;
+  const why = `Talos sets --${ofFamily}, which is refused next to the flag --${MASK}`;
+  const remedy = `Rename the flag to ${ofFamily}, and keep its value.`;
+  yield failure('cluster.controllerManager', MASK, 'kube-controller-manager', why, remedy);
+}
+
+/** The core, and kube-proxy's default scheduler. */
+const MODULES = ['ip_vs', 'ip_vs_rr'];
+
+/** Talos has moved IPVS into modules after 1.14.0-rc.1. The first release without it is not known, so this only warns. */
+export function ipvsWithoutModules({ node: { release }, setting, placeOf }: PatchedMachine): Problem[] {
+  const mode = setting('cluster.proxy.extraArgs.proxy-mode') ?? setting('cluster.proxy.mode');
+  if (mode !== 'ipvs' || setting('cluster.proxy.disabled') === true || semver.lt(release.talos, '1.14.0')) return [];
+  if (listOf(setting('machine.kernel.modules')).some((module) => valueAt(module, ['name']) === 'ip_vs')) return [];
+  const message = (nodes: string): string =>
+    `Services may not work on ${nodes} with Talos ${release.talos}, because kube-proxy uses IPVS, which newer releases of Talos do not load.`;
+  const remedy = `Use the mode nftables, or add ${MODULES.join(' and ')} to machine.kernel.modules of all nodes.`;
+  return [new Problem(placeOf('ipvs'), 'the module ip_vs', 'none', message, { remedy })];
 }

@@ -1,9 +1,10 @@
 import { patchedMachines } from './machine';
 import { Problem } from '../problem';
-import { isMapping, valueAt, type Mapping } from '../reading/values';
+import { valueAt, type Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
 import { readEntry } from '../addOns/bootstrap';
 import { ciliumValues } from '../addOns/ciliumRelease';
+import { settingsOf } from '../patches/layers';
 
 /** A Helm value that makes a chart create an object of a custom kind. */
 interface CrdUse {
@@ -81,13 +82,12 @@ function ciliumUses(values: Mapping): CrdUse[] {
   });
 }
 
-function monitorUses(values: Mapping, above: string[] = []): CrdUse[] {
-  return Object.entries(values).flatMap(([key, value]): CrdUse[] => {
-    const at = [...above, key];
-    if (isMapping(value)) return monitorUses(value, at);
-    const switched = ['enabled', 'enable', 'create'].includes(key) ? (above.at(-1) ?? '') : key;
+function monitorUses(values: Mapping): CrdUse[] {
+  return settingsOf(values).flatMap(([at, value]) => {
+    const [key = '', above = ''] = at.toReversed();
+    const switched = ['enabled', 'enable', 'create'].includes(key) ? above : key;
     return value === true && MONITOR_KEY.test(switched)
-      ? [{ path: at.join('.'), group: MONITORING, isCertain: false }]
+      ? { path: at.join('.'), group: MONITORING, isCertain: false }
       : [];
   });
 }

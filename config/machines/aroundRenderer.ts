@@ -48,7 +48,7 @@ export function meantName(part: NewPart): string | undefined {
 }
 
 /** Short names, like xfs and nfs, differ in one letter anyway. All kinds end alike. */
-export function likelyMeant(word: string, known: string[]): string | undefined {
+function likelyMeant(word: string, known: string[]): string | undefined {
   const length = word.replace(/Config$/, '').length;
   const most = length < 4 ? 0 : length < 6 ? 1 : 2;
   const away = (name: string): number => distance(word.toLowerCase(), name.toLowerCase());

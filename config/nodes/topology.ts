@@ -1,7 +1,7 @@
 import { REGION, ZONE } from '@prox-ops/operations/clients/topology';
-import { patchInOlderForm } from '../reading/translated';
 import { valueAt } from '../reading/values';
 import type { NodeConfig, StackConfig } from '../schema';
+import { patchesOf } from './bootConfiguration';
 
 /** Rook-Ceph refuses a region with the name of a zone or a node. @param taken the names of the hosts and the nodes. */
 export function freeRegion(wanted: string, taken: string[]): string {
@@ -11,8 +11,7 @@ export function freeRegion(wanted: string, taken: string[]): string {
 /** The labels that `proxmox.region` gives a node, without those that one of its patches sets. */
 export function topologyLabels({ proxmox, talos }: StackConfig, node: NodeConfig): Record<string, string> {
   if (proxmox.region === undefined || node.metal) return {};
-  const groups = ['cluster', node.role, node.variant].flatMap((group) => talos.patches[group] ?? []);
-  const patches = [...groups, ...node.patches].flatMap((patch) => patchInOlderForm(patch));
+  const patches = patchesOf({ talos }, node);
   const isPatched = (key: string): boolean =>
     patches.some((patch) => valueAt(patch, ['machine', 'nodeLabels', key]) !== undefined);
   const labels = Object.entries({ [REGION]: proxmox.region, [ZONE]: node.host });

@@ -9,9 +9,8 @@ import { plannedDataDisks, hardwareOf, linkSelector } from '../nodes/placement';
 import { SCRATCH, scratchDisksOf } from '../nodes/scratchDisks';
 import { systemDiskSlot, vmArgumentsOf } from '../nodes/vmArguments';
 import { Problem } from '../problem';
-import { valueAt } from '../reading/values';
 import type { NodeConfig, StackConfig } from '../schema';
-import { receivedPatches, type Patch } from './receivers';
+import { receivedPatches, type Patch, selectorOf } from './receivers';
 
 /** A disk of a VM, as the stack file describes it. */
 interface VmDisk {
@@ -46,11 +45,6 @@ export function selectorsWithoutMatch(config: StackConfig): Problem[] {
       },
     );
   });
-}
-
-function selectorOf(patch: Patch): string | undefined {
-  const match = valueAt(patch, ['provisioning', 'diskSelector', 'match']);
-  return typeof match === 'string' ? match : undefined;
 }
 
 /** Whether no later patch of the node has another selector for the volume, or deletes it. */

@@ -1,13 +1,13 @@
 import { tracedLayers } from '../machines/machinePatches';
 import { installerImage, planCluster, type NodePlan } from '../plan';
 import { grouped, type Problem } from '../problem';
-import { isDeletion, isMapping, valueAt } from '../reading/values';
+import { isDeletion, isMapping, valueAt, type Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
 import { patchPaths } from '../reading/expand';
 
 /** A patch of a node's machine configuration. */
 export interface PatchLayer {
-  patch: object;
+  patch: Mapping;
   /** Its place in the stack file. Undefined if prox-ops writes it. */
   at: PropertyKey[] | undefined;
 }

@@ -1,7 +1,8 @@
+import { nameOf } from '@prox-ops/operations/talosForm/newParts';
 import { installDisk } from '../nodes/vmArguments';
 import type { NodePlan } from '../plan';
 import { Problem } from '../problem';
-import { mapping, valueAt } from '../reading/values';
+import { valueAt, type Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
 import { inLayers, settingsOf, type PatchLayer } from './layers';
 import { patchJson } from '../reading/patchText';
@@ -14,7 +15,7 @@ export function overwrittenSettings(config: StackConfig): Problem[] {
 function* overwrittenIn(layers: PatchLayer[], node: NodePlan): Generator<Problem> {
   for (const [index, { patch, at }] of layers.entries()) {
     if (!at) continue;
-    const ours = layers.slice(index).filter((later) => !later.at && documentOf(later.patch) === documentOf(patch));
+    const ours = layers.slice(index).filter((later) => !later.at && nameOf(later.patch) === nameOf(patch));
     for (const [setting, value] of ours.flatMap((later) => settingsOf(later.patch))) {
       const wanted = valueAt(patch, setting);
       // Talos appends lists.
@@ -43,8 +44,8 @@ const KEYS: Record<string, string> = {
   HostnameConfig: "the node's name in nodes",
 };
 
-function insteadOf(patch: object, setting: string[], node: NodePlan): string {
-  const path = [mapping(patch).kind, ...setting].filter(Boolean).join('.');
+function insteadOf(patch: Mapping, setting: string[], node: NodePlan): string {
+  const path = [patch.kind, ...setting].filter(Boolean).join('.');
   if (path === 'machine.install.disk' && !node.metal)
     return insteadOfInstallDisk(String(valueAt(patch, setting)), node);
   const [, key] = Object.entries(KEYS).find(([start]) => `${path}.`.startsWith(`${start}.`)) ?? [];
@@ -58,8 +59,4 @@ function insteadOfInstallDisk(wanted: string, { vm }: NodePlan): string {
   const remove = 'Remove it from the patch: a VM always boots Talos from its system disk.';
   if (!isOnOtherBus) return remove;
   return `${remove} To move that disk to the other bus, set vm.disks.system.interface: ${other}. In proxmox, that key applies to all nodes. A change replaces existing nodes.`;
-}
-
-function documentOf(patch: object): string {
-  return JSON.stringify([mapping(patch).kind, mapping(patch).name]);
 }

@@ -1,5 +1,6 @@
 import { patchInOlderForm } from '../reading/translated';
 import type { NodeConfig, StackConfig } from '../schema';
+import { valueAt } from '../reading/values';
 
 export type Patch = Record<string, unknown>;
 
@@ -23,4 +24,10 @@ export function receivedPatches(config: Pick<StackConfig, 'talos' | 'nodes'>): P
     }),
     ...all.flatMap(([name, node]) => each(['nodes', name, 'patches'], node.patches, [[name, node]])),
   ];
+}
+
+/** The expression by which a volume selects its disk. */
+export function selectorOf(patch: Patch): string | undefined {
+  const match = valueAt(patch, ['provisioning', 'diskSelector', 'match']);
+  return typeof match === 'string' ? match : undefined;
 }

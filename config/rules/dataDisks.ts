@@ -1,7 +1,7 @@
 import { parseBytes } from '@prox-ops/operations/runtime/values';
 import { GIB } from '@prox-ops/operations/runtime/sizes';
 import { hasSecureBoot } from '../nodes/images';
-import { receivedPatches, type Patch } from '../patches/receivers';
+import { receivedPatches, type Patch, selectorOf } from '../patches/receivers';
 import { plannedDataDisks } from '../nodes/placement';
 import { Problem } from '../problem';
 import { listOf, mapping, valueAt } from '../reading/values';
@@ -123,11 +123,6 @@ function needsDataDisk({ pci, usb }: NodeConfig, patch: Patch): boolean {
   const selector = selectorOf(patch) ?? '';
   const isElsewhere = /!\s*system_disk|_(data|scratch)\d*'|-scsi[1-9]/.test(selector);
   return OWN_VOLUME.test(String(patch['kind'])) && isElsewhere && pci.length + usb.length === 0;
-}
-
-function selectorOf(patch: Patch): string | undefined {
-  const match = valueAt(patch, ['provisioning', 'diskSelector', 'match']);
-  return typeof match === 'string' ? match : undefined;
 }
 
 function keysAt(patch: Patch, at: string[]): Patch[] {

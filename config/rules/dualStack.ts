@@ -2,7 +2,7 @@ import { networkContains, familyOf, parseNetwork } from '../values/ip';
 import { ipv6Of } from '../nodes/nodeAddresses';
 import { Problem } from '../problem';
 import { hostAddress } from './networks';
-import { claimedTwice, nodeClaims, nodeEntries, rule, type StackFileRule } from './rule';
+import { claimedTwice, nodeClaims, nodeEntries, rule, nodeRule, type StackFileRule } from './rule';
 
 /** IPv6 in addition to IPv4. */
 export const DUAL_STACK_RULES: StackFileRule[] = [
@@ -21,14 +21,12 @@ export const DUAL_STACK_RULES: StackFileRule[] = [
     else if (family !== 6 || !fits) yield new Problem(['cluster', 'ipv6', 'subnet'], 'a /64', ipv6.subnet);
   }),
 
-  rule(['cluster', 'nodes'], function* (config) {
-    for (const [name, { ipv6 }] of nodeEntries(config)) {
-      if (ipv6 === undefined) continue;
-      const at = ['nodes', name, 'ipv6'];
-      const sentence = `${name} cannot have the address ${ipv6}, because the cluster has no IPv6. Set cluster.ipv6, or remove this address.`;
-      if (config.cluster.ipv6) yield* hostAddress(at, ipv6, config.cluster.ipv6.subnet);
-      else yield new Problem(at, 'none, because cluster.ipv6 is not set', ipv6, sentence);
-    }
+  nodeRule(['cluster'], function* (name, { ipv6 }, config) {
+    if (ipv6 === undefined) return;
+    const at = ['nodes', name, 'ipv6'];
+    const sentence = `${name} cannot have the address ${ipv6}, because the cluster has no IPv6. Set cluster.ipv6, or remove this address.`;
+    if (config.cluster.ipv6) yield* hostAddress(at, ipv6, config.cluster.ipv6.subnet);
+    else yield new Problem(at, 'none, because cluster.ipv6 is not set', ipv6, sentence);
   }),
 
   rule(['cluster', 'nodes'], (config) => {

@@ -3,7 +3,7 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { hardwareOf, usesTrunkBridge, type PlacementKey } from '../nodes/placement';
 import { Problem } from '../problem';
 import type { HostConfig, NodeConfig, StackConfig } from '../schema';
-import { claimedTwice, nodeEntries, rule, type StackFileRule } from './rule';
+import { claimedTwice, nodeEntries, rule, nodeRule, type StackFileRule } from './rule';
 import { vmArgumentsOf } from '../nodes/vmArguments';
 
 type Placed = [name: string, node: NodeConfig, host: HostConfig];
@@ -20,10 +20,9 @@ export const HOST_RULES: StackFileRule[] = [
     return claimedTwice('name', claims);
   }),
 
-  rule(['proxmox', 'nodes'], function* (config) {
-    const names = config.proxmox.hosts.map(({ name }) => name);
-    for (const [name, { host }] of nodeEntries(config))
-      if (!names.includes(host)) yield new Problem(['nodes', name, 'host'], `one of ${names.join(', ')}`, host);
+  nodeRule(['proxmox'], function* (name, { host }, config) {
+    const names = config.proxmox.hosts.map((one) => one.name);
+    if (!names.includes(host)) yield new Problem(['nodes', name, 'host'], `one of ${names.join(', ')}`, host);
   }),
 
   rule(['proxmox', 'networks', 'nodes'], (config) => [

@@ -1,7 +1,7 @@
 import { isInSlot, templateSlots } from '../nodes/conditions';
 import { ownTags, reservedTags, planNics } from '../plan';
 import { Problem } from '../problem';
-import { claimedTwice, nodeClaims, nodeEntries, rule, type StackFileRule } from './rule';
+import { claimedTwice, nodeClaims, nodeEntries, rule, nodeRule, type StackFileRule } from './rule';
 
 /** Ids, MAC addresses, tags and names of VMs. Proxmox does not report duplicates of any of them. */
 export const IDENTITY_RULES: StackFileRule[] = [
@@ -19,16 +19,15 @@ export const IDENTITY_RULES: StackFileRule[] = [
     return claimedTwice('MAC address', claims);
   }),
 
-  rule(['proxmox', 'nodes'], function* (config) {
-    for (const [name, { vmId }] of nodeEntries(config))
-      for (const { first, last } of templateSlots(config.proxmox).filter((slot) => isInSlot(slot, vmId)))
-        yield new Problem(
-          ['nodes', name, 'vmId'],
-          `an id outside the template slot ${first}-${last}`,
-          String(vmId),
-          `The VM id ${vmId} is reserved for templates (${first}-${last}, from proxmox.templateIds). ` +
-            'Choose an id outside this range.',
-        );
+  nodeRule(['proxmox'], function* (name, { vmId }, config) {
+    for (const { first, last } of templateSlots(config.proxmox).filter((slot) => isInSlot(slot, vmId)))
+      yield new Problem(
+        ['nodes', name, 'vmId'],
+        `an id outside the template slot ${first}-${last}`,
+        String(vmId),
+        `The VM id ${vmId} is reserved for templates (${first}-${last}, from proxmox.templateIds). ` +
+          'Choose an id outside this range.',
+      );
   }),
 
   rule(['proxmox'], function* ({ proxmox: { templateIds, hosts } }) {
@@ -46,25 +45,23 @@ export const IDENTITY_RULES: StackFileRule[] = [
           );
   }),
 
-  rule(['nodes'], function* ({ nodes }) {
-    for (const name of Object.keys(nodes))
-      if (/^talos-v\d+-\d+-\d+/.test(name))
-        yield new Problem(
-          ['nodes', name],
-          'a name that does not begin like that of a template',
-          name,
-          'prox-ops would mistake this node for a template, because their names begin alike. Choose another name.',
-        );
+  nodeRule([], function* (name) {
+    if (/^talos-v\d+-\d+-\d+/.test(name))
+      yield new Problem(
+        ['nodes', name],
+        'a name that does not begin like that of a template',
+        name,
+        'prox-ops would mistake this node for a template, because their names begin alike. Choose another name.',
+      );
   }),
 
-  rule(['cluster', 'nodes'], function* (config) {
-    for (const [name, node] of nodeEntries(config))
-      for (const [index, tag] of node.tags.entries()) {
-        const at = ['nodes', name, 'tags', index];
-        // A tag that the node gets anyway does no harm. Another one of ours would mislead.
-        if (reservedTags(config, node).includes(tag) && !ownTags(config, node).includes(tag))
-          yield new Problem(at, 'a tag that prox-ops does not set itself', tag);
-        else if (node.tags.indexOf(tag) < index) yield new Problem(at, 'each tag once', tag);
-      }
+  nodeRule(['cluster'], function* (name, node, config) {
+    for (const [index, tag] of node.tags.entries()) {
+      const at = ['nodes', name, 'tags', index];
+      // A tag that the node gets anyway does no harm. Another one of ours would mislead.
+      if (reservedTags(config, node).includes(tag) && !ownTags(config, node).includes(tag))
+        yield new Problem(at, 'a tag that prox-ops does not set itself', tag);
+      else if (node.tags.indexOf(tag) < index) yield new Problem(at, 'each tag once', tag);
+    }
   }),
 ];

@@ -6,7 +6,7 @@ import type { ValueUnit } from '../reading/typed';
 import { valueAt } from '../reading/values';
 import { stackShape } from '../schema';
 import { withoutSecret } from '@prox-ops/operations/runtime/secretShapes';
-import { answerToKey } from './wishes';
+import { answerTo } from './wishes';
 
 const TYPES: Record<string, string> = {
   object: 'a mapping',
@@ -59,7 +59,7 @@ function keysAt(at: PropertyKey[], shape: z.ZodType = stackShape): string[] {
 /** The paths of the keys that the user probably meant, if the issue is about mistyped ones. */
 export function meantKeys(issue: z.core.$ZodIssue): PropertyKey[][] {
   if (issue.code !== 'unrecognized_keys') return [];
-  const typos = issue.keys.filter((key) => answerToKey([...issue.path, key]) === undefined);
+  const typos = issue.keys.filter((key) => answerTo([...issue.path, key]) === undefined);
   return typos.flatMap((key) => meantKey(key, keysAt(issue.path)) ?? []).map((key) => [...issue.path, key]);
 }
 
@@ -71,7 +71,7 @@ export function meantKey(key: string, known: string[]): string | undefined {
 
 /** @param at of the mapping that has the key. */
 export function unknownKeyAt(at: PropertyKey[], key: string, known: string[]): Problem {
-  const answer = answerToKey([...at, key]);
+  const answer = answerTo([...at, key]);
   if (answer !== undefined) return new Problem([...at, key], 'no such key', `'${key}'`, answer);
   const meant = meantKey(key, known);
   if (meant === undefined) return new Problem([...at, key], `one of the keys ${known.join(', ')}`, `'${key}'`);

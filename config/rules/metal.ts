@@ -5,7 +5,7 @@ import { Problem } from '../problem';
 import { mapping } from '../reading/values';
 import { metalNodeShape } from '../shapes/nodes';
 import { withoutVm } from './issues';
-import { claimedTwice, nodeClaims, nodeEntries, rule, type StackFileRule } from './rule';
+import { claimedTwice, nodeClaims, rule, nodeRule, type StackFileRule } from './rule';
 
 /** All other keys of a node describe its VM. */
 const OF_ANY_MACHINE = [
@@ -24,30 +24,28 @@ const OF_ANY_MACHINE = [
 
 /** Nodes without a VM. */
 export const METAL_RULES: StackFileRule[] = [
-  rule(['nodes'], function* (config) {
-    for (const [name, node] of nodeEntries(config)) {
-      const { role, address, metal, uuid } = node;
-      if (!metal) continue;
-      const defaults = mapping(metalNodeShape.parse({ role, address }));
-      for (const [key, value] of Object.entries(node))
-        if (!OF_ANY_MACHINE.includes(key) && !isDeepStrictEqual(value, defaults[key]))
-          yield withoutVm(['nodes', name, key], JSON.stringify(value));
-      const command = `talosctl -n ${address} get systeminformation`;
-      if (uuid === undefined)
-        yield new Problem(
-          ['nodes', name, 'uuid'],
-          `the UUID that ${command} shows`,
-          'none',
-          `prox-ops cannot recognize the machine of ${name} without its UUID. Set uuid to the value from: ${command}`,
-        );
-      if (metal.dataDisks.includes(metal.installDisk))
-        yield new Problem(
-          ['nodes', name, 'metal', 'dataDisks'],
-          'other disks than the system disk',
-          metal.installDisk,
-          `${metal.installDisk} cannot be a data disk, because Talos is installed on it. Remove it from this list.`,
-        );
-    }
+  nodeRule([], function* (name, node) {
+    const { role, address, metal, uuid } = node;
+    if (!metal) return;
+    const defaults = mapping(metalNodeShape.parse({ role, address }));
+    for (const [key, value] of Object.entries(node))
+      if (!OF_ANY_MACHINE.includes(key) && !isDeepStrictEqual(value, defaults[key]))
+        yield withoutVm(['nodes', name, key], JSON.stringify(value));
+    const command = `talosctl -n ${address} get systeminformation`;
+    if (uuid === undefined)
+      yield new Problem(
+        ['nodes', name, 'uuid'],
+        `the UUID that ${command} shows`,
+        'none',
+        `prox-ops cannot recognize the machine of ${name} without its UUID. Set uuid to the value from: ${command}`,
+      );
+    if (metal.dataDisks.includes(metal.installDisk))
+      yield new Problem(
+        ['nodes', name, 'metal', 'dataDisks'],
+        'other disks than the system disk',
+        metal.installDisk,
+        `${metal.installDisk} cannot be a data disk, because Talos is installed on it. Remove it from this list.`,
+      );
   }),
 
   rule(['nodes'], (config) => {
@@ -59,19 +57,17 @@ export const METAL_RULES: StackFileRule[] = [
   }),
 
   // Without a MAC address, prox-ops configures no NIC of the machine.
-  rule(['cluster', 'talos', 'nodes'], function* (config) {
+  nodeRule(['cluster', 'talos'], function* (name, node, config) {
     const { vip } = config.cluster;
-    for (const [name, node] of nodeEntries(config)) {
-      if (vip === undefined || node.role !== 'controlplane' || !node.metal || node.mac !== undefined) continue;
-      if (!JSON.stringify(patchesOf(config, node)).includes(`"${vip}"`))
-        yield new Problem(
-          ['nodes', name, 'mac'],
-          `the MAC address of the NIC for cluster.vip, or a patch that gives ${vip} to a link`,
-          'neither',
-          `${name} could not take over the VIP, because prox-ops does not know its NIC. Set mac, or add a ` +
-            `patch that gives ${vip} to a link.`,
-        );
-    }
+    if (vip === undefined || node.role !== 'controlplane' || !node.metal || node.mac !== undefined) return;
+    if (!JSON.stringify(patchesOf(config, node)).includes(`"${vip}"`))
+      yield new Problem(
+        ['nodes', name, 'mac'],
+        `the MAC address of the NIC for cluster.vip, or a patch that gives ${vip} to a link`,
+        'neither',
+        `${name} could not take over the VIP, because prox-ops does not know its NIC. Set mac, or add a ` +
+          `patch that gives ${vip} to a link.`,
+      );
   }),
 ];
 

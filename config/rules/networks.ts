@@ -3,7 +3,7 @@ import { duplicates, hostAddressProblem, reservedAddresses } from '../nodes/cond
 import { networkContains, familyOf, networkOf, networksOverlap, parseNetwork } from '../values/ip';
 import { Problem } from '../problem';
 import type { StackConfig } from '../schema';
-import { claimedTwice, nodeClaims, nodeEntries, rule, ruleOnAllNodes, type StackFileRule } from './rule';
+import { claimedTwice, nodeClaims, nodeEntries, rule, ruleOnAllNodes, nodeRule, type StackFileRule } from './rule';
 import { placeOf, usesTrunkBridge } from '../nodes/placement';
 
 /** Addresses, subnets and VLANs. */
@@ -16,25 +16,23 @@ export const NETWORK_RULES: StackFileRule[] = [
       yield* hostAddress(['cluster', 'vip'], vip, ipv6 && familyOf(vip) !== familyOf(subnet) ? ipv6.subnet : subnet);
   }),
 
-  rule(['cluster', 'nodes'], function* (config) {
-    for (const [name, { address }] of nodeEntries(config))
-      yield* hostAddress(['nodes', name, 'address'], address, config.cluster.subnet);
+  nodeRule(['cluster'], function* (name, { address }, config) {
+    yield* hostAddress(['nodes', name, 'address'], address, config.cluster.subnet);
   }),
 
   rule(['cluster', 'proxmox', 'nodes'], (config) =>
     claimedTwice('address', [...reservedAddresses(config), ...nodeClaims(config, 'address')]),
   ),
 
-  rule(['cluster', 'nodes'], function* (config) {
-    for (const [name, { address, mac, metal }] of nodeEntries(config))
-      if (config.cluster.dhcp && mac === undefined && !metal)
-        yield new Problem(
-          ['nodes', name, 'mac'],
-          `the MAC address for which your DHCP server reserves ${address}, because cluster.dhcp is true`,
-          'none',
-          `${name} needs a mac to get the address ${address}, because cluster.dhcp is true. ` +
-            'Set the MAC address for which your DHCP server reserves that address.',
-        );
+  nodeRule(['cluster'], function* (name, { address, mac, metal }, config) {
+    if (config.cluster.dhcp && mac === undefined && !metal)
+      yield new Problem(
+        ['nodes', name, 'mac'],
+        `the MAC address for which your DHCP server reserves ${address}, because cluster.dhcp is true`,
+        'none',
+        `${name} needs a mac to get the address ${address}, because cluster.dhcp is true. ` +
+          'Set the MAC address for which your DHCP server reserves that address.',
+      );
   }),
 
   rule(['nodes'], (config) => {
@@ -143,20 +141,17 @@ export const NETWORK_RULES: StackFileRule[] = [
     }
   }),
 
-  rule(['nodes'], function* (config) {
-    for (const [name, { cloudInit, networks }] of nodeEntries(config))
-      for (const network of cloudInit?.networks?.filter((one) => !(one in networks)) ?? [])
-        yield new Problem(['nodes', name, 'cloudInit', 'networks'], `a key of nodes.${name}.networks`, network);
+  nodeRule([], function* (name, { cloudInit, networks }) {
+    for (const network of cloudInit?.networks?.filter((one) => !(one in networks)) ?? [])
+      yield new Problem(['nodes', name, 'cloudInit', 'networks'], `a key of nodes.${name}.networks`, network);
   }),
 
-  rule(['nodes'], function* (config) {
-    for (const [name, { nicOrder = [], networks, trunk }] of nodeEntries(config)) {
-      const nics = [...Object.keys(networks), ...(trunk ? ['trunk'] : [])];
-      const expected = `a further NIC of the node (${nics.join(', ') || 'it has none'}), each only once`;
-      for (const [index, nic] of nicOrder.entries())
-        if (!nics.includes(nic) || nicOrder.indexOf(nic) < index)
-          yield new Problem(['nodes', name, 'nicOrder'], expected, nic);
-    }
+  nodeRule([], function* (name, { nicOrder = [], networks, trunk }) {
+    const nics = [...Object.keys(networks), ...(trunk ? ['trunk'] : [])];
+    const expected = `a further NIC of the node (${nics.join(', ') || 'it has none'}), each only once`;
+    for (const [index, nic] of nicOrder.entries())
+      if (!nics.includes(nic) || nicOrder.indexOf(nic) < index)
+        yield new Problem(['nodes', name, 'nicOrder'], expected, nic);
   }),
 ];
 

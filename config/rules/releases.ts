@@ -3,7 +3,7 @@ import { hasHostnameDocument } from '../releases/contract';
 import { Problem } from '../problem';
 import type { Release, Slot, StackConfig } from '../schema';
 import { isSupportedKubernetes, OLDEST_TALOS } from '../releases/versions';
-import { nodeEntries, rule, type StackFileRule } from './rule';
+import { rule, nodeRule, type StackFileRule } from './rule';
 
 /** Talos and Kubernetes releases. */
 export const RELEASE_RULES: StackFileRule[] = [
@@ -18,28 +18,22 @@ export const RELEASE_RULES: StackFileRule[] = [
       );
   }),
 
-  rule(['releases', 'nodes'], function* (config) {
-    for (const [name, { release }] of nodeEntries(config))
-      if (release !== undefined && !config.releases[release])
-        yield new Problem(
-          ['nodes', name, 'release'],
-          'a slot with a release',
-          `${release}, which is empty`,
-          `${name} is held on the slot ${release}, which has no release. Add releases.${release}, or remove this key.`,
-        );
+  nodeRule(['releases'], function* (name, { release }, config) {
+    if (release !== undefined && !config.releases[release])
+      yield new Problem(
+        ['nodes', name, 'release'],
+        'a slot with a release',
+        `${release}, which is empty`,
+        `${name} is held on the slot ${release}, which has no release. Add releases.${release}, or remove this key.`,
+      );
   }),
 
   rule(['releases'], function* (config) {
     const expected = `Talos ${OLDEST_TALOS} or newer, which has installer images for Proxmox`;
-    for (const [slot, { talos }] of filled(config))
-      if (semver.lt(talos, OLDEST_TALOS)) yield new Problem(['releases', slot, 'talos'], expected, talos);
-  }),
-
-  rule(['releases'], function* (config) {
     for (const [slot, { talos, kubernetes }] of filled(config)) {
-      if (semver.lt(talos, OLDEST_TALOS)) continue;
       const verdict = isSupportedKubernetes(talos, kubernetes);
-      if (!verdict.ok) yield new Problem(['releases', slot, verdict.wrong], verdict.expected, verdict.found);
+      if (semver.lt(talos, OLDEST_TALOS)) yield new Problem(['releases', slot, 'talos'], expected, talos);
+      else if (!verdict.ok) yield new Problem(['releases', slot, verdict.wrong], verdict.expected, verdict.found);
     }
   }),
 

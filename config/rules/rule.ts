@@ -27,6 +27,16 @@ export function ruleOnAllNodes<K extends Section>(needs: K[], check: Check<K>): 
   return { ...rule(needs, check), everyNode: true };
 }
 
+/** A rule that checks each node alone. @param needs the sections that it reads besides `nodes`. */
+export function nodeRule<K extends Section>(
+  needs: K[],
+  check: (name: string, node: NodeConfig, config: Pick<StackConfig, K | 'nodes'>) => Iterable<Problem>,
+): StackFileRule {
+  return rule([...needs, 'nodes'], (config) =>
+    nodeEntries(config).flatMap(([name, node]) => [...check(name, node, config)]),
+  );
+}
+
 export function nodeEntries({ nodes }: Pick<StackConfig, 'nodes'>): [string, NodeConfig][] {
   return Object.entries(nodes);
 }

@@ -4,7 +4,7 @@ import { Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { variant as variantName } from '../shapes/scalars';
 import { BUILT_IN_VARIANTS, variantExtensions, getsGpuSetup, mayHaveGpu, variantsWithIds } from '../nodes/variants';
-import { nodeEntries, rule, type StackFileRule } from './rule';
+import { rule, nodeRule, type StackFileRule } from './rule';
 
 const PATCHED = ['cluster', 'controlplane', 'worker'];
 /** A variant's name is also a tag, and a key of `talos.patches` and `proxmox.templateIds`. */
@@ -22,27 +22,21 @@ export const VARIANT_RULES: StackFileRule[] = [
     yield* unknownKeys(['talos', 'patches'], talos.patches, [...PATCHED, ...variants]);
   }),
 
-  rule(['talos', 'nodes'], function* (config) {
+  nodeRule(['talos'], function* (name, node, config) {
     const variants = Object.keys(config.talos.extensions);
-    for (const [name, node] of nodeEntries(config)) {
-      const { variant } = node;
-      // NVIDIA's services wait for their card, so the machine would never finish its boot.
-      const needsCard = variant === 'gpu' || (variant !== 'standard' && hasNvidia(variantExtensions(config, variant)));
-      if (!variants.includes(variant))
-        yield new Problem(
-          ['nodes', name, 'variant'],
-          `a variant of talos.extensions (${variants.join(', ')})`,
-          variant,
-        );
-      else if (needsCard && !mayHaveGpu(node))
-        yield new Problem(
-          ['nodes', name, 'pci'],
-          `a PCI mapping, because the variant is ${variant}`,
-          'none',
-          `${name} has the variant ${variant}, which is for nodes with a GPU, but no device is passed through. ` +
-            'Add a PCI mapping to pci, or choose another variant.',
-        );
-    }
+    const { variant } = node;
+    // NVIDIA's services wait for their card, so the machine would never finish its boot.
+    const needsCard = variant === 'gpu' || (variant !== 'standard' && hasNvidia(variantExtensions(config, variant)));
+    if (!variants.includes(variant))
+      yield new Problem(['nodes', name, 'variant'], `a variant of talos.extensions (${variants.join(', ')})`, variant);
+    else if (needsCard && !mayHaveGpu(node))
+      yield new Problem(
+        ['nodes', name, 'pci'],
+        `a PCI mapping, because the variant is ${variant}`,
+        'none',
+        `${name} has the variant ${variant}, which is for nodes with a GPU, but no device is passed through. ` +
+          'Add a PCI mapping to pci, or choose another variant.',
+      );
   }),
 
   rule(['talos', 'nodes'], function* (config) {

@@ -1,6 +1,7 @@
 import { sumBy } from 'es-toolkit/math/sumBy';
 import { DATA_DISK_KEY, keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { cpuTypeProblem } from '@prox-ops/operations/vmOptions/cpuTypes';
+import { memoize } from 'es-toolkit/function/memoize';
 import { plannedDataDisks, hardwareOf, placeOf } from '../nodes/placement';
 import { planNics, type NicPlan } from '../plan';
 import { Problem } from '../problem';
@@ -18,14 +19,10 @@ type Part = Pick<StackConfig, 'cluster' | 'proxmox' | 'networks' | 'roles' | 'no
 /** Proxmox accepts most wrong combinations, and then does not start the VM. The old one is deleted by then. */
 export const VM_ARGUMENT_RULES: StackFileRule[] = [
   rule(['cluster', 'proxmox', 'networks', 'roles', 'nodes'], (config) => {
-    const slots = new Map<string, string>();
     // Once for each template, because it looks at all nodes.
-    const sharedSlot = (node: NodeConfig): string => {
-      const template = `${node.host}/${node.variant}`;
-      const slot = slots.get(template) ?? templateDiskSlot(config, node);
-      slots.set(template, slot);
-      return slot;
-    };
+    const sharedSlot = memoize((node: NodeConfig) => templateDiskSlot(config, node), {
+      getCacheKey: ({ host, variant }) => `${host}/${variant}`,
+    });
     const problems = nodeEntries(config).flatMap(([name, node]) => {
       const [vm, nics] = [vmArgumentsOf(config, node), planNics(config, name, node)];
       const wrong = [

@@ -85,19 +85,14 @@ const WISHES: Wish[] = [
   },
 ];
 
-/** @param typed the value as JSON. Without it, the key itself is the wish. */
-function answerTo(at: PropertyKey[], typed?: string): string | undefined {
+/** The sentence for a wish. @param typed the value as JSON. Without it, the key itself is the wish, and no typing mistake. */
+export function answerTo(at: PropertyKey[], typed?: string): string | undefined {
   const refused = at.slice(-3, -1).join('.') === 'vm.options' ? whyRefused(String(at.at(-1)), typed) : undefined;
   if (refused !== undefined) return `${refused} See ${VM_SETTINGS}`;
   const path = at.map(String).join('.').toLowerCase().replaceAll(/[_-]/g, '');
   const wish = WISHES.find(({ key, value }) => key.test(path) && (typed === undefined ? !value : value?.test(typed)));
   const [matched = ''] = wish?.value?.exec(typed ?? '') ?? [];
   return wish && `${wish.answer.replaceAll('VALUE', matched)} See ${wish.page}`;
-}
-
-/** The sentence for an unknown key, unless it is more likely a typing mistake. */
-export function answerToKey(at: PropertyKey[]): string | undefined {
-  return answerTo(at);
 }
 
 /** The same problem, with a better sentence if its value is a wish. */

@@ -5,7 +5,7 @@ import { named } from '@prox-ops/operations/runtime/words';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../config/plan';
 import { topProperty } from '../../config/planner/vmProperties';
-import { mapping, valueAt } from '../../config/reading/values';
+import { mapping, valueAt, withValueAt, type Mapping } from '../../config/reading/values';
 import { isSameRelease } from '../../config/releases/slots';
 import { Blocked, CommandError } from '../run/exit';
 import { nodeOfResource } from '../run/urn';
@@ -13,11 +13,11 @@ import { stackConfig } from '../stack/stackFile';
 import { inputsOf } from '../engine/vms/appliedVm';
 import { ChangeSet } from '../engine/pulumi/changes';
 import type { StateEntry } from '../engine/state/deployment';
-import { type CreatedVm, SET_BY_UPDATE } from '../engine/vms/describedVm';
+import { type CreatedVm, SET_BY_UPDATE, asDescribed, withHeldVolume } from '../engine/vms/describedVm';
 import { preview } from '../engine/pulumi/engine';
-import { recordDescribedVms, recordHeldVolumes, restoreEntries } from './describedVms';
-import { NODE_READY_TYPE, type StackState, VM_TYPE } from '../engine/state/state';
+import { NODE_READY_TYPE, type StackState, VM_TYPE, DATA_DISK_TYPE } from '../engine/state/state';
 import type { StateEditOptions } from '../engine/state/stateChange';
+import { changeEntries } from '../engine/repairs/repairs';
 
 /**
  * Makes ordinary VMs of those that a release up to 0.8 has adopted. It changes only the state, and can be repeated. The lists
@@ -58,7 +58,12 @@ async function recordAsDescribed(
   // With the releases that they run, whichever the stack file has.
   const nodes = Object.fromEntries(names.map((name) => [name, { inPlace: { release: releaseInState(state, name)! } }]));
   const run = { planOnly: true, nodes };
-  await recordHeldVolumes(stack, names.flatMap((name) => state.ofNode(name)) as StateEntry[], options);
+  const edit = (change: (entry: StateEntry) => StateEntry): Promise<void> =>
+    changeEntries(stack, options, (resources) => resources.map(change));
+  // The volume of each data disk that prox-ops has made for an earlier state is recorded first.
+  const own = names.flatMap((name) => state.ofNode(name)) as StateEntry[];
+  const vms = own.filter(({ type }) => type === VM_TYPE);
+  if (own.some((entry) => withHeldVolume(entry, vms) !== entry)) await edit((entry) => withHeldVolume(entry, vms));
   const created = await previewCreation(stack, state, names, run);
   for (const { name, release } of planCluster(config).nodes) {
     const vm = created.get(name);
@@ -67,7 +72,14 @@ async function recordAsDescribed(
     const vmId = valueAt(inputsOf(state, name, VM_TYPE), ['clone', 'vmId']);
     for (const side of [vm.inputs, vm.outputs]) side['clone'] = { ...mapping(side['clone']), vmId };
   }
-  const previous = await recordDescribedVms(stack, created, propertiesOf, options);
+  const previous = new Map<string, StateEntry>();
+  await edit((entry) => {
+    const name = nodeOfResource(entry.urn, entry.parent) ?? '';
+    const vm = created.get(name);
+    const next = vm ? migrated(entry, vm, propertiesOf(name)) : entry;
+    if (next !== entry) previous.set(entry.urn, entry);
+    return next;
+  });
   try {
     const changes = new ChangeSet();
     // The stack file still has the lists `keep`, which would hide every difference.
@@ -86,9 +98,18 @@ async function recordAsDescribed(
         );
     }
   } catch (error) {
-    await restoreEntries(stack, previous, options);
+    await edit((entry) => previous.get(entry.urn) ?? entry);
     throw error;
   }
+}
+
+/** An entry of a node, with these properties of its VM as the program would create it. */
+function migrated(entry: StateEntry, vm: CreatedVm, properties: string[]): StateEntry {
+  if (entry.type === VM_TYPE) return asDescribed(entry, vm, properties);
+  if (entry.type !== DATA_DISK_TYPE) return entry;
+  const described = (side: unknown): Mapping =>
+    mapping(withValueAt(side, ['order', 'description'], vm.inputs['description']));
+  return { ...entry, inputs: described(entry.inputs), outputs: described(entry.outputs) };
 }
 
 /** How the program would create the VMs of these nodes. */

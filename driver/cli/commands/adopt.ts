@@ -155,13 +155,7 @@ function proxmoxAccess(project: Project, options: AdoptCommandOptions): ReturnTy
   const proxmox = given?.replace(/^(https:\/\/[\w.-]+)\/?$/, '$1:443');
   const token = tokenFile === undefined ? process.env.PROXMOX_VE_API_TOKEN : secretFrom(tokenFile, '--token-file');
   const ca = earlier(project, 'proxmox', 'certificate');
-  const answers = {
-    ...(proxmox && { proxmox }),
-    ...(token && { token }),
-    ...(fingerprint && { fingerprint }),
-    ca,
-  };
-  return askAccess(answers, dialogFor(options));
+  return askAccess({ proxmox, ca, ...(token && { token }), ...(fingerprint && { fingerprint }) }, dialogFor(options));
 }
 
 function dialogFor({ yes, json }: AdoptCommandOptions): Dialog {

@@ -7,9 +7,16 @@ import { counted, named } from '@prox-ops/operations/runtime/words';
 import { hasHostnameDocument, newestContract } from '../../../config/releases/contract';
 import { mapping, type Mapping } from '../../../config/reading/values';
 import { mainDocument } from '../../plan/machines/documents';
-import { composeImages } from './composeImages';
-import { withDerivedLabels } from './composeLabels';
-import { apiAddress, clusterNetwork, noteLeases, patchedNetworks, withSharedBridge } from './composeNetwork';
+import { composeImages, composeVariants, type Variants } from './composeVariants';
+import { withDerivedLabels, withSharedKeys } from './composeRoles';
+import {
+  apiAddress,
+  clusterNetwork,
+  noteLeases,
+  patchedNetworks,
+  withSharedBridge,
+  sharedServers,
+} from './composeNetwork';
 import {
   composeNode,
   adoptedDataDisks,
@@ -19,14 +26,13 @@ import {
   roleHardware,
   type NodePlacement,
 } from './composeNodes';
-import { withSharedKeys } from './composeRoles';
-import { sharedServers } from './composeServers';
-import { noteOldTemplates, templateIds } from './composeTemplates';
-import { composeVariants, type Variants } from './composeVariants';
 import type { Findings } from './findings';
 import { nestedValue, asText } from './liveCluster';
 import type { Pair } from './pairing';
 import { withoutEmptyValues, mostCommon } from './properties';
+import { templateName } from '../../../config/plan';
+import { BUILT_IN_VARIANTS } from '../../../config/nodes/variants';
+import type { Release } from '../../../config/schema';
 
 export interface LiveLinstor extends Omit<LinstorAccess, 'selector'> {
   pools: string[];
@@ -102,11 +108,7 @@ export function composeStackFile(
   return { raw: JSON.parse(JSON.stringify(raw)) as ComposedStackFile['raw'] };
 }
 
-interface RawRelease {
-  talos: string;
-  kubernetes: string;
-  images: Mapping | undefined;
-}
+type RawRelease = Omit<Release, 'images'> & { images: Mapping | undefined };
 
 /** Slot a is the release of most nodes. During an upgrade, the others are in slot b. */
 function composeReleases(pairs: Pair[], { of }: Variants, findings: Findings): { a: RawRelease; b?: RawRelease } {
@@ -183,6 +185,37 @@ function composeProxmox(pairs: Pair[], live: SiteDetails, findings: Findings): M
     backupDataDisks,
     cpuType: mostCommon(pairs.map(({ options }) => options['cpu']?.['cputype'] ?? 'kvm64')),
   };
+}
+
+/** The first `up` creates templates, also for a cluster that prox-ops had built. Only the owner knows who else uses the old ones. */
+function noteOldTemplates(pairs: Pair[], { vms }: SiteDetails, { of }: Variants, findings: Findings): void {
+  const names = pairs.map(({ node, vm }) => templateName(node.talos, of[node.name] ?? 'standard', vm.host));
+  const ids = vms.filter(({ template, name }) => template && names.includes(name)).map(({ vmId }) => String(vmId));
+  if (ids.length === 0) return;
+  findings.differs(
+    'proxmox.templateIds',
+    ids.join(', '),
+    'new templates with free ids',
+    'delete the old templates in Proxmox, unless another cluster uses them',
+    `The cluster gets new templates, and no longer needs those that prox-ops made earlier: ${named(ids, Infinity)}. ` +
+      'Delete them in Proxmox, unless another cluster uses them.',
+  );
+}
+
+/** First ids of the two slots and of named variants. Their ranges are free. */
+function templateIds({ hosts, vms, containerIds }: SiteDetails, variants: Variants): Record<string, number> {
+  const width = hosts.length * 2;
+  const step = Math.ceil(width / 10) * 10;
+  const used = [...vms.map(({ vmId }) => vmId), ...containerIds];
+  const ids: Record<string, number> = {};
+  const namedVariants = Object.keys(variants.extensions).filter((one) => !BUILT_IN_VARIANTS.includes(one));
+  let first = 9000;
+  for (const range of ['a', 'b', ...namedVariants]) {
+    while (used.some((id) => id >= first && id < first + width)) first += step;
+    ids[range] = first;
+    first += step;
+  }
+  return ids;
 }
 
 function imageStorages({ storages }: LiveHost): string[] {

@@ -1,17 +1,17 @@
 import { isDeepStrictEqual } from 'node:util';
 import { busOf, keyOf, slotAt } from '@prox-ops/operations/clients/diskSlots';
 import { argumentsFor } from '@prox-ops/operations/vmOptions/vmOptions';
+import { mapValues } from 'es-toolkit/object/mapValues';
 import type { DataDiskPlan } from '../../../config/nodes/placement';
 import { reservedTags } from '../../../config/plan';
 import { mapping, type Mapping } from '../../../config/reading/values';
 import type { Variant } from '../../../config/schema';
 import { mainDocument, mappingsInList } from '../../plan/machines/documents';
-import { furtherNics, ipv6In, liveNics } from './composeNetwork';
-import { cloudInitServers } from './composeServers';
+import { furtherNics, ipv6In, liveNics, cloudInitServers } from './composeNetwork';
 import { nestedValue, asText } from './liveCluster';
 import type { Pair } from './pairing';
 import { withoutEmptyValues, mostCommon, numberedValues } from './properties';
-import { scratchSlotOf } from './scratchDisk';
+import { scratchSlotOf } from './disks';
 
 const TAG = /^[a-z0-9_][a-z0-9_.+-]*$/;
 /** Talos gives it to every control plane. */
@@ -89,12 +89,12 @@ export function composeNode(
   const { node, vm, options } = pair;
   const machine = nestedValue(mainDocument(pair.documents), 'machine');
   const ownTags = reservedTags({ cluster: { name: clusterName } }, { role: node.role, variant });
-  const labels = textMap(nestedValue(machine, 'nodeLabels'));
+  const textsAt = (key: string): Mapping => mapValues(mapping(nestedValue(machine, key)), String);
   const common = {
     variant: variant === 'standard' ? undefined : variant,
-    labels: unusualValues(labels, node.role === 'controlplane' ? { [OWN_LABEL]: '' } : {}),
+    labels: unusualValues(textsAt('nodeLabels'), node.role === 'controlplane' ? { [OWN_LABEL]: '' } : {}),
     // prox-ops writes these in one way for each role. The other one stays in a patch.
-    taints: node.role === 'worker' ? registeredTaints(machine) : textMap(nestedValue(machine, 'nodeTaints')),
+    taints: node.role === 'worker' ? registeredTaints(machine) : textsAt('nodeTaints'),
     release,
   };
   // Without `mac`, its network stays as it is, in its patches.
@@ -161,8 +161,4 @@ function registeredTaints(machine: unknown): Record<string, string> {
 /** The values that differ from the usual ones. */
 export function unusualValues(own: Mapping, usual: Mapping): Mapping {
   return Object.fromEntries(Object.entries(own).filter(([key, value]) => !isDeepStrictEqual(value, usual[key])));
-}
-
-function textMap(value: unknown): Record<string, string> {
-  return Object.fromEntries(Object.entries(mapping(value)).map(([key, inner]) => [key, String(inner)]));
 }

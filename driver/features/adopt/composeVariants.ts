@@ -4,12 +4,14 @@ import { textsIn, type Mapping } from '../../../config/reading/values';
 import type { Variant } from '../../../config/schema';
 import { mainDocument } from '../../plan/machines/documents';
 import { groupedBy } from '../../run/format';
-import { customizationOf, ownInstaller } from './composeImages';
 import { pciDevicesOf } from './composeNodes';
-import { withSameNames } from './keepNicNames';
-import { nestedValue } from './liveCluster';
+import { nestedValue, asText } from './liveCluster';
 import type { Pair } from './pairing';
 import { needsDevice } from './sharing';
+import { hasPredictableNames, isPredictableName, PREDICTABLE_NAMES } from '../../../config/values/nicNames';
+import { releaseInTag } from '../../../config/nodes/images';
+import { customization } from '../../../config/shapes/images';
+import type { Findings } from './findings';
 
 export interface Variants {
   /** By node. */
@@ -92,4 +94,75 @@ function templateOf(pair: Pair) {
     gpuVariant: gpuVariantOf(pair),
     isVirtio: options['system']?.['interface'] === 'virtio0',
   };
+}
+
+/** Undefined if Talos has no NIC of the VM. */
+function namesBySlot({ node: { links = [] }, options }: Pair): boolean | undefined {
+  const own = options['net0']?.['macaddr']?.toLowerCase();
+  const names = links.filter(({ mac }) => mac === own).map(({ name }) => name);
+  return names.length === 0 ? undefined : names.some(isPredictableName);
+}
+
+/** The kernel arguments with which an image of prox-ops names the NICs as the machine does now. */
+function withSameNames(kernelArgs: string[], pair: Pair): string[] {
+  const bySlot = namesBySlot(pair);
+  if (bySlot === undefined || bySlot === hasPredictableNames(kernelArgs)) return kernelArgs;
+  return [...kernelArgs.filter((one) => !/^-?net\.ifnames\b/.test(one)), ...(bySlot ? [PREDICTABLE_NAMES] : [])];
+}
+
+/** Those of an image factory, and the plain one of Sidero Labs, also on a mirror. */
+const NOT_OWN = /installer(-secureboot)?\/[0-9a-f]{64}[:@]|(^|\/)(siderolabs|talos-systems)\/installer(-base)?[:@]/;
+
+function configuredInstaller({ documents }: Pair): string | undefined {
+  const image = asText(nestedValue(mainDocument(documents), 'machine', 'install', 'image'));
+  return image === undefined || NOT_OWN.test(image) ? undefined : image;
+}
+
+/** The installer of a node, if no image factory has built it. `talosctl upgrade` leaves the old tag in the configuration. */
+function ownInstaller(pair: Pair): string | undefined {
+  const image = configuredInstaller(pair);
+  const tagged = image && releaseInTag(image);
+  const { talos } = pair.node;
+  return tagged && !talos.startsWith(tagged) ? image.replace(/@.*/, '').replace(`:${tagged}`, `:${talos}`) : image;
+}
+
+/** What the stack file can say of a node's schematic, besides its extensions and kernel arguments. */
+function customizationOf({ node }: Pair): Mapping {
+  const parts = Object.entries(node.customization ?? {});
+  return Object.fromEntries(parts.filter(([key, value]) => customization.safeParse({ [key]: value }).success));
+}
+
+/** The key `images` of the release slot with these nodes; undefined if the factory has built all. */
+export function composeImages(
+  pairs: Pair[],
+  variants: Record<string, string>,
+  findings: Findings,
+): Mapping | undefined {
+  const images: Record<string, { installer: string }> = {};
+  for (const pair of pairs) {
+    const { name, customization: live = {} } = pair.node;
+    const [installer, variant] = [ownInstaller(pair), variants[name] ?? 'standard'];
+    for (const key of Object.keys(live).filter((one) => !(one in customizationOf(pair))))
+      findings.differs(
+        `${name}: customization.${key} of its schematic`,
+        'set',
+        'none',
+        'build an own image with it',
+        `The next image of ${name} will lack customization.${key} of its schematic, which the stack file has ` +
+          'no key for. To keep it, build your own image.',
+      );
+    if (installer === undefined) continue;
+    const kept = (images[variant] ??= { installer }).installer;
+    const configured = configuredInstaller(pair) ?? '';
+    if (kept !== configured)
+      findings.differs(
+        `${name}: machine.install.image`,
+        configured,
+        kept,
+        'check that it runs this installer',
+        `${name} will be upgraded with the installer ${kept}, although its configuration names ` +
+          `${configured || 'none'}. Check that this is the installer that it runs.`,
+      );
+  }
+  return Object.keys(images).length > 0 ? images : undefined;
 }

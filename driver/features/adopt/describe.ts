@@ -1,10 +1,11 @@
 import { riskyChanges, takesEffect } from '@prox-ops/operations/methods/settings/differences';
 import { named } from '@prox-ops/operations/runtime/words';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
-import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
+import type { OptionDifference, VmDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
+import { optionFamily } from '@prox-ops/operations/vmOptions/optionTable';
 import { mapping, withValueAt, type Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
-import { validate } from '../../../config/validate';
+import { validate, inspectConfig } from '../../../config/validate';
 import { SET_BY_UPDATE } from '../../engine/vms/describedVm';
 import { differenceOf } from '../../plan/machines/configuration';
 import { rewrittenKinds } from '../../plan/machines/newForm';
@@ -12,11 +13,11 @@ import { withPlaintexts } from '../../plan/machines/render';
 import type { Plaintexts } from '../../engine/access/stackSecrets';
 import type { MachineDifference } from '../../plan/rollPlan';
 import { settingChanges } from '../../plan/machines/settings';
-import { compareVm } from '../../plan/machines/vm';
+import { compareVm, argumentsToKeep } from '../../plan/machines/vm';
 import { nextConfiguration, withPatches } from './composePatches';
-import { withNicOrder } from './keepNicNames';
-import { withVmArguments } from './keepVmArguments';
 import { plannedPairs, type Pair } from './pairing';
+import { macsOf } from '../../plan/machines/compare';
+import { byOwner, nodePathInStackFile } from './sharing';
 
 export interface ClusterDescription {
   /** The sections of the stack file. */
@@ -92,4 +93,53 @@ function withUnmanaged(raw: Mapping, vms: Pair[]): Mapping {
 function withVmNames(raw: Mapping, vms: Pair[]): Mapping {
   const others = vms.filter(({ node, vm }) => vm.name !== node.name);
   return others.reduce((all, { node, vm }) => mapping(withValueAt(all, ['nodes', node.name, 'vmName'], vm.name)), raw);
+}
+
+/** Adds `nicOrder` to the nodes whose NICs would change places. @param raw a valid stack file. */
+function withNicOrder(raw: Mapping, pairs: Pair[]): Mapping {
+  return plannedPairs(validate(raw), pairs).reduce((all, [{ options }, { name, nics }]) => {
+    const slotOf = ({ mac }: { mac: string }): number => macsOf(options).indexOf(mac.toLowerCase());
+    const further = nics.slice(1);
+    const live = further.toSorted((left, right) => slotOf(left) - slotOf(right));
+    if (live.every((nic, index) => nic === further[index])) return all;
+    const order = live.map(({ network = 'trunk' }) => network);
+    return mapping(withValueAt(all, ['nodes', name, 'nicOrder'], order));
+  }, raw);
+}
+
+/** What a new node of the same role would not have. */
+const OF_ONE_VM = ['hostpcis', 'usbs', 'virtiofs', 'numas', 'smbios'];
+
+/** Adds the provider's arguments (`vm`) with which each next VM is like the live one. @param raw a valid stack file. */
+export function withVmArguments(raw: Mapping, pairs: Pair[]): Mapping {
+  // Some defaults and rules depend on other arguments.
+  return withMoreArguments(withMoreArguments(raw, pairs), pairs);
+}
+
+/** A data disk without a serial number keeps none, because its links in /dev/disk/by-id would change. */
+function asArgument(difference: VmDifference): VmDifference {
+  const { option, part, live = '' } = difference;
+  return part === 'serial' && optionFamily(option) === 'diskN' ? { ...difference, live } : difference;
+}
+
+function withMoreArguments(raw: Mapping, pairs: Pair[]): Mapping {
+  const config = validate(raw);
+  const wanted = plannedPairs(config, pairs).map(([{ node, options }, plan]) => {
+    return [
+      node,
+      compareVm(config, plan, options).flatMap((one) => argumentsToKeep(asArgument(one), options)),
+    ] as const;
+  });
+  const settings = [
+    ...byOwner(new Map(wanted), { isOwn: ([[block = '']]) => OF_ONE_VM.includes(block), fitsWorker: () => true }),
+  ].flatMap(([owner, own]) => {
+    const at = nodePathInStackFile(owner) ?? (owner === 'cluster' ? ['proxmox'] : ['roles', owner]);
+    return own.map(([path, value]): [string[], unknown] => [[...at, 'vm', ...path], value]);
+  });
+  const ifValid = (before: Mapping, more: typeof settings): Mapping | undefined => {
+    const changed = more.reduce((all, one) => mapping(withValueAt(all, ...one)), before);
+    return inspectConfig(changed).problems.length === 0 ? changed : undefined;
+  };
+  // What a rule refuses stays a difference.
+  return ifValid(raw, settings) ?? settings.reduce((all, one) => ifValid(all, [one]) ?? all, raw);
 }

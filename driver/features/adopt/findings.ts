@@ -1,3 +1,6 @@
+import type { PolicyMessage } from '../../engine/policyPacks/policyFindings';
+import { groupedBy } from '../../run/format';
+
 /** A difference between the existing cluster and what prox-ops would create. */
 export interface Deviation {
   /** A path in the stack file, or a node and its setting. */
@@ -23,4 +26,17 @@ export class Findings {
   differs(what: string, live: string, program: string, settle: string, message: string): void {
     this.differences.push({ what, live, program, settle, message });
   }
+}
+
+/** One for each policy with which the first `up` would refuse the cluster. */
+export function policyWarnings(
+  violations: Pick<PolicyMessage, 'policy' | 'message'>[],
+  stackName: string,
+): Deviation[] {
+  return [...groupedBy(violations, ({ policy }) => policy)].map(([policy, own]) => {
+    const live = [...new Set(own.map(({ message }) => message))].join(' ');
+    const settle = `write this to Pulumi.${stackName}.policies.json: \`{ "${policy}": "advisory" }\``;
+    const message = `The policy ${policy} will refuse \`up\` and \`roll\`. ${live} To accept the cluster as it is, ${settle}`;
+    return { what: `policy ${policy}`, live, program: 'refuses every update', settle, message };
+  });
 }

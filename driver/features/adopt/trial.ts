@@ -57,10 +57,11 @@ export async function tryOut(options: TrialOptions): Promise<Trial> {
   if (schematics.length > 0) await scratch.update(schematics);
   const vms = await readLive(options, await scratch.plan());
   const plan = await planWithDataDisks(options, vms);
-  await addEntries(
-    scratch,
-    vms.flatMap((vm) => describedIn(plan, vm) ?? []),
-  );
+  const described = vms.flatMap((vm) => {
+    const planned = plan.find(({ urn }) => urn === vm.urn);
+    return planned ? asDescribed(vm, { inputs: inputsAfter({}, planned.inputDiff), outputs: planned.outputs }) : [];
+  });
+  await addEntries(scratch, described);
   // From here on, no VM would be replaced, so the values that depend on their ids are known.
   await writeEntries(options, await scratch.plan());
   const last = await acceptFormatting(scratch);
@@ -100,11 +101,6 @@ async function planWithDataDisks({ scratch, kubeconfig }: TrialOptions, vms: Sta
     disks.map((disk) => withHeldVolume(disk, vms)),
   );
   return disks.length === 0 ? plan : scratch.plan();
-}
-
-function describedIn(plan: PlannedResource[], vm: StateEntry): StateEntry | undefined {
-  const planned = plan.find(({ urn }) => urn === vm.urn);
-  return planned && asDescribed(vm, { inputs: inputsAfter({}, planned.inputDiff), outputs: planned.outputs });
 }
 
 /**

@@ -13,7 +13,7 @@ import { realClients } from '../../engine/access/ports';
 
 /** From options or variables. */
 export interface AccessAnswers {
-  proxmox?: string;
+  proxmox?: string | undefined;
   token?: string;
   fingerprint?: string;
   /** A certificate that the user has trusted before, in PEM. */

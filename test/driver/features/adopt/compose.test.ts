@@ -11,10 +11,10 @@ import { composeStackFile, type ComposedStackFile } from '../../../../driver/fea
 import { draftFile, draftProblems, editedDraft, writeDraft } from '../../../../driver/features/adopt/draft';
 import { Findings } from '../../../../driver/features/adopt/findings';
 import type { LiveNode } from '../../../../driver/features/adopt/liveCluster';
-import { withVmArguments } from '../../../../driver/features/adopt/keepVmArguments';
+import { withVmArguments } from '../../../../driver/features/adopt/describe';
 import { pairNodes, plannedPairs } from '../../../../driver/features/adopt/pairing';
 import { stackDocument } from '../../../../driver/features/adopt/stackDocument';
-import { checkSystemDisk } from '../../../../driver/features/adopt/systemDisk';
+import { checkSystemDisk } from '../../../../driver/features/adopt/disks';
 import { compareVm } from '../../../../driver/plan/machines/vm';
 
 const HOSTS = ['odin', 'thor', 'tyr'];

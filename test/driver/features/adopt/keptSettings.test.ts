@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { parse } from 'yaml';
-import { withKeptSettings } from '../../../../driver/features/adopt/keptSettings';
+import { withKeptSettings } from '../../../../driver/features/adopt/write';
 import { stackDocument } from '../../../../driver/features/adopt/stackDocument';
 
 describe('an adoption that overwrites a stack file', () => {

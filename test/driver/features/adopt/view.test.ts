@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { Findings } from '../../../../driver/features/adopt/findings';
-import { policyWarnings } from '../../../../driver/features/adopt/policyWarnings';
+import { Findings, policyWarnings } from '../../../../driver/features/adopt/findings';
 import { adoptionText } from '../../../../driver/features/adopt/view';
 
 describe('what adopt prints', () => {

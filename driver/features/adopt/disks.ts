@@ -1,18 +1,47 @@
-import { DATA_DISK_KEY } from '@prox-ops/operations/clients/diskSlots';
+import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { optionFamily, SYSTEM_DISK } from '@prox-ops/operations/vmOptions/optionTable';
+import { GIB } from '@prox-ops/operations/runtime/sizes';
+import { DATA_DISK_KEY } from '@prox-ops/operations/clients/diskSlots';
 import type { Mapping } from '@prox-ops/operations/runtime/values';
+import type { Findings } from './findings';
+import type { Pair } from './pairing';
 import { mainDocument, mappingsInList } from '../../plan/machines/documents';
 import { nestedValue, asText } from './liveCluster';
-import type { Pair } from './pairing';
+
+function furtherDiskSlots(options: Pair['options']): string[] {
+  return Object.keys(options).filter((key) => optionFamily(key) === 'diskN' && key !== SYSTEM_DISK);
+}
+
+/**
+ * The system disk is the first disk of the boot order, and a replacement deletes it. But a VM also boots if a data disk comes
+ * first, so Talos is asked which bus and size its system disk has.
+ */
+export async function checkSystemDisk(
+  talos: Pick<TalosCli, 'specs' | 'volumes'>,
+  { node: { name, address }, vm, options }: Pair,
+  findings: Findings,
+): Promise<void> {
+  const others = furtherDiskSlots(options);
+  if (others.length === 0) return;
+  const [volumes, disks] = await Promise.all([talos.volumes(address), talos.specs(address, 'disks')]);
+  const device = volumes.find(({ id }) => id === 'STATE')?.disk ?? '';
+  const size = Math.ceil(Number(disks.find((disk) => disk['dev_path'] === device)?.['size']) / GIB);
+  const fits = (option: string, key = option): boolean =>
+    Number(options[option]?.['size']) === size && key.startsWith('virtio') === device.startsWith('/dev/vd');
+  const [first, real] = [options[SYSTEM_DISK]?.['interface'], others.find((key) => fits(key))];
+  if (real === undefined || fits(SYSTEM_DISK, first)) return;
+  findings.problem(
+    `A replacement of ${name} would delete the data on ${first}, because that disk comes first in the boot order, but Talos is on ` +
+      `${real}. On ${vm.host}, run: qm set ${vm.vmId} --boot order=${real}`,
+  );
+}
 
 /**
  * The slot of the VM's only further disk, if its machine configuration shows that it holds nothing but swap or EPHEMERAL.
  * In doubt it is a data disk, which is never deleted.
  */
 export function scratchSlotOf({ options, documents }: Pick<Pair, 'options' | 'documents'>): string | undefined {
-  const [slot = '', ...more] = Object.keys(options).filter(
-    (key) => optionFamily(key) === 'diskN' && key !== SYSTEM_DISK,
-  );
+  const [slot = '', ...more] = furtherDiskSlots(options);
   const size = Number(options[slot]?.['size']);
   if (more.length > 0 || !DATA_DISK_KEY.test(slot) || !(size > 0)) return undefined;
   if (mappingsInList(nestedValue(mainDocument(documents), 'machine', 'disks')).length > 0) return undefined;

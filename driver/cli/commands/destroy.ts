@@ -10,11 +10,11 @@ import { splitUrn } from '../../run/urn';
 import { type EtcdSafeguard, safeguardEtcd } from '../../features/destroy/etcd';
 import { checkExisting, deleteSecrets, keepCopy, shouldDeleteSecrets } from '../../features/destroy/forget';
 import { keptDisks } from '../../features/destroy/keptDisks';
-import { type SourceReport, surveyLosses } from '../../features/destroy/survey';
+import { surveyLosses } from '../../features/destroy/survey';
 import { refuseUndeletable } from '../../features/destroy/proxmoxSettings';
 import { deletedVms, planTeardown, shownMachines, tearDown } from '../../features/destroy/tearDown';
-import { destroyPlanText } from '../../features/destroy/view';
-import { waitForStackLock } from '../../engine/pulumi/engine';
+import { destroyPlanText, dataVmLines } from '../../features/destroy/view';
+import { waitForStackLock, type Consents } from '../../engine/pulumi/engine';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { RecordFile } from '../../features/rebuild/record';
 import type { RunNode } from '../../run/events';
@@ -27,10 +27,8 @@ import { heldSecrets, type HeldSecrets } from '../../features/secrets/held';
 import { type OpenedStack, openWithConfig, type RunOptions } from './options';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { refuseRunningMachines } from '../../features/destroy/metal';
-import { confirmedDeletionsInTeardown } from '../../features/destroy/consent';
-import { dataVmLines } from '../../features/destroy/dataVms';
+import { confirmedDeletionsInTeardown } from '../../features/destroy/machines';
 import { removeOwnershipTags } from '../../engine/repairs/ownershipTags';
-import type { Consents } from '../../engine/pulumi/engine';
 import { planPorts } from '../../plan/ports';
 
 export interface DestroyCommandOptions extends RunOptions {
@@ -49,9 +47,10 @@ export interface DestroyCommandOptions extends RunOptions {
 
 /** `prox-ops destroy`: deletes the whole cluster but keeps the Talos secrets, so that it can be rebuilt. */
 export async function destroyCommand(options: DestroyCommandOptions): Promise<ExitCode> {
-  const { project, stack, view, config } = await openWithConfig(options);
+  const opened = await openWithConfig(options);
+  const { project, stack, view, config } = opened;
   const { name } = config.cluster;
-  const deletesSecrets = shouldDeleteSecrets(process.env, name, options.loseSecrets);
+  const deletesSecrets = shouldDeleteSecrets(name, options.loseSecrets);
   const held = await heldSecrets(stack);
   const record = new RecordFile(project.directory, stack.name);
   const caFingerprint = held && fingerprint(held.bundle);
@@ -62,7 +61,7 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
     await checkExisting(held, resolve(options.secretsCopy));
   await refuseRunningMachines(stack, await view.state());
   const teardown = await planTeardown(stack, config);
-  const { scope } = teardown;
+  const { scope, nodes } = teardown;
   const machines = await shownMachines(stack, teardown);
   const confirmedDeletions = confirmedDeletionsInTeardown(machines, options.loseVm);
   const vmIds = deletedVms(teardown);
@@ -72,12 +71,10 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
       vmIds,
     );
   const [sources, disks] = await Promise.all([
-    clusterAccess(stack, config)
-      .then((access) => surveyLosses(stack, access))
-      .catch((error: unknown) => [unanswered('Kubernetes', error)]),
+    surveyLosses(stack, config),
     keptDisks(config, machines, async () => connectWithoutRetries(stack, await clusterAccess(stack, config))),
   ]);
-  const plan = { cluster: name, machines, deleted: scope.deleted.length, kept: scope.kept, sources, deletesSecrets };
+  const plan = { cluster: name, machines, deleted: scope.deleted.length, sources, deletesSecrets };
   show(destroyPlanText({ ...plan, disks, ofUser: teardown.ofUser }));
   if (
     scope.deleted.length + machines.length === 0 &&
@@ -103,20 +100,7 @@ export async function destroyCommand(options: DestroyCommandOptions): Promise<Ex
     confirmedLosses: teardown.ofUser.deleted.map(({ urn }) => ({ urn, action: 'delete' })),
   };
   return inSession({ project, stack, command: 'destroy', options }, (session) =>
-    destroyCluster({
-      project,
-      stack,
-      view,
-      config,
-      session,
-      held,
-      deletesSecrets,
-      etcd,
-      record,
-      options,
-      consents,
-      nodes: teardown.nodes,
-    }),
+    destroyCluster({ ...opened, session, held, deletesSecrets, etcd, record, options, consents, nodes }),
   );
 }
 
@@ -179,10 +163,4 @@ async function checkSecretsKept(stack: Stack, held: HeldSecrets): Promise<void> 
       `The state has lost the Talos secrets during the teardown. To restore them from a copy: ${proxOps('secrets import FILE')}`,
     );
   mustBeSame("the stack's state", after.bundle, held.bundle);
-}
-
-/** A cluster that was never finished has no kubeconfig and cannot be asked. */
-function unanswered(source: SourceReport['source'], error: unknown): SourceReport {
-  if (!(error instanceof CommandError)) throw error;
-  return { source, answered: false, found: error.message };
 }

@@ -7,15 +7,12 @@ import { ended, named } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { type NodePlan, planCluster, targetOf } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
-import { proxmoxOf } from '../../engine/access/clients';
-import { clusterPorts } from '../../engine/access/ports';
 import { credentialsIn } from '../../engine/repairs/unfinishedBuild';
 import type { StackState } from '../../engine/state/state';
 import { doing } from '../../run/activity';
 import { Blocked, messageOf } from '../../run/exit';
 import { keepSnapshotsOutOfGit } from '../../run/outOfGit';
-import { secrets } from '../../run/secretFilter';
-import type { FirstBuildClients } from '../firstBuild/machines';
+import { type FirstBuildClients, clientsWith } from '../firstBuild/machines';
 import { missingNodes } from '../rebuild/rebuild';
 import type { NotedSnapshot, RebuildRecord } from '../rebuild/record';
 import type { VmOfState } from './machines';
@@ -56,7 +53,9 @@ export async function safeguardEtcd(
   const existing = uniqBy(known, ({ vmId }) => vmId).filter(({ vmId }) =>
     machines.some((one) => one.vmId === vmId && one.found !== 'gone'),
   );
-  const clients = await clientsFor(stack, config, state);
+  // An unfinished build has its talosconfig only in the nodes' entries, and an unfinished teardown only in the outputs.
+  const talosconfig = state.outputs()['talosconfig'] ?? credentialsIn(state).talosconfig;
+  const clients = typeof talosconfig === 'string' ? await clientsWith(stack, config, talosconfig) : undefined;
   const { saved, failures } =
     clients && existing.length > 0
       ? await doing('Saving an etcd snapshot', () => saveNewest(clients, existing, config.cluster.name, folder))
@@ -88,18 +87,6 @@ export async function safeguardEtcd(
       `If you have a snapshot or a backup, or do not need the cluster's objects and volumes: ${proxOps('destroy --lose-etcd')}`,
     ].join('\n'),
   );
-}
-
-/** An unfinished build has its talosconfig only in the nodes' entries, and an unfinished teardown only in the outputs. */
-async function clientsFor(
-  stack: Stack,
-  config: StackConfig,
-  state: StackState,
-): Promise<FirstBuildClients | undefined> {
-  const talosconfig = state.outputs()['talosconfig'] ?? credentialsIn(state).talosconfig;
-  if (typeof talosconfig !== 'string') return undefined;
-  secrets.addDocument(talosconfig);
-  return { talos: clusterPorts(stack).talos(talosconfig), proxmox: await proxmoxOf(stack, config) };
 }
 
 /** A member that has lost contact with the others still answers, so the one with the newest data is tried first. */

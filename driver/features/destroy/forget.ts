@@ -14,18 +14,14 @@ import type { HeldSecrets } from '../secrets/held';
 import type { StackView } from '../../engine/view';
 
 /** Deleting the Talos secrets needs this variable and the name of the cluster. */
-export const DESTROY_SECRETS = 'TALOS_DESTROY_SECRETS';
+const DESTROY_SECRETS = 'TALOS_DESTROY_SECRETS';
 
 /**
  * Whether to delete the Talos secrets.
  * @throws CommandError if only one of the variable and the name is given, or the name is wrong.
  */
-export function shouldDeleteSecrets(
-  environment: Readonly<Record<string, string | undefined>>,
-  cluster: string,
-  confirmedName: string | undefined,
-): boolean {
-  const value = environment[DESTROY_SECRETS] ?? '';
+export function shouldDeleteSecrets(cluster: string, confirmedName: string | undefined): boolean {
+  const value = process.env[DESTROY_SECRETS] ?? '';
   const enabled = value === '1';
   if (value !== '' && value !== '0' && !enabled)
     throw new StoppedBeforeChange(`${DESTROY_SECRETS}: expected 1 or no value, found '${value}'.`);

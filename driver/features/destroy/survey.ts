@@ -1,37 +1,30 @@
 import type { Session } from '@prox-ops/operations/clients/session';
-import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import { counted } from '@prox-ops/operations/runtime/words';
-import { messageOf } from '../../run/exit';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { messageOf, CommandError } from '../../run/exit';
 import { answerWithin } from '../../run/answerWithin';
-import { connectWithoutRetries } from '../../engine/access/access';
+import { connectWithoutRetries, clusterAccess } from '../../engine/access/access';
 import type { ReadableStack } from '../../engine/state/directRead';
 import { ClusterView } from '@prox-ops/operations/cluster/view';
-
-/** What a source reports about the cluster, or why it does not answer. */
-export interface SourceReport {
-  source: string;
-  /** If false, `found` is the error. */
-  answered: boolean;
-  found: string;
-}
+import type { StackConfig } from '../../../config/schema';
 
 /** Milliseconds to wait for a source. A teardown must not hang because a part of the cluster is already down. */
 const ANSWER_TIMEOUT = 20_000;
 
-/** Reports which workloads and volumes will be deleted, if Kubernetes and LINSTOR still answer. Never throws. */
-export async function surveyLosses(stack: ReadableStack, access: ClusterAccess): Promise<SourceReport[]> {
+/** Says which workloads and volumes will be deleted, or why Kubernetes or LINSTOR does not answer. */
+export async function surveyLosses(stack: ReadableStack, config: StackConfig): Promise<string[]> {
+  // A cluster that was never finished has no kubeconfig and cannot be asked.
+  const access = await clusterAccess(stack, config).catch(onError([CommandError], ({ message }) => message));
+  if (typeof access === 'string') return [`Kubernetes: skipped: ${access}`];
   const session = (): Promise<Session> => connectWithoutRetries(stack, access);
-  const reports = [ask('Kubernetes', async () => podsText(new ClusterView(await session(), access.controlPlanes)))];
-  if (access.linstor) reports.push(ask('LINSTOR', async () => volumesText(await session())));
-  return Promise.all(reports);
+  const lines = [ask('Kubernetes', async () => podsText(new ClusterView(await session(), access.controlPlanes)))];
+  if (access.linstor) lines.push(ask('LINSTOR', async () => volumesText(await session())));
+  return Promise.all(lines);
 }
 
-async function ask(source: string, look: () => Promise<string>): Promise<SourceReport> {
-  try {
-    return { source, answered: true, found: await answerWithin(look(), ANSWER_TIMEOUT) };
-  } catch (error) {
-    return { source, answered: false, found: messageOf(error) };
-  }
+async function ask(source: string, look: () => Promise<string>): Promise<string> {
+  const found = await answerWithin(look(), ANSWER_TIMEOUT).catch((error: unknown) => `skipped: ${messageOf(error)}`);
+  return `${source}: ${found}`;
 }
 
 async function podsText(view: ClusterView): Promise<string> {

@@ -1,7 +1,7 @@
 import { named, counted, ended } from '@prox-ops/operations/runtime/words';
+import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { type KeptDisks, keptDisksText } from './keptDisks';
 import type { VmOfState } from './machines';
-import type { SourceReport } from './survey';
 import { usersResourceText } from '../../engine/state/usersResources';
 import { groupedBy } from '../../run/format';
 import { textTable } from '../../show/table';
@@ -11,14 +11,13 @@ export interface DestroyPlan {
   machines: VmOfState[];
   /** Number of resources to delete. */
   deleted: number;
-  /** Resources to keep, with the reason. */
-  kept: { urn: string; why: string }[];
-  sources: SourceReport[];
+  /** From `surveyLosses`. */
+  sources: string[];
   /** The Talos secrets are deleted too. */
   deletesSecrets: boolean;
   disks?: KeptDisks | undefined;
   /** The resources of the user's own program. */
-  ofUser?: Record<'deleted' | 'kept', { urn: string }[]>;
+  ofUser: Record<'deleted' | 'kept', { urn: string }[]>;
 }
 
 const ACTIONS: Record<VmOfState['found'], string> = {
@@ -40,16 +39,13 @@ export function destroyPlanText(plan: DestroyPlan): string {
     const ids = same.map(({ vmId }) => String(vmId));
     return `${same.length > 1 && same.length === machines.length ? 'Each VM' : `VM ${named(ids, Infinity)}`}: ${ended(why)}`;
   });
-  const { deleted = [], kept = [] } = plan.ofUser ?? {};
-  const sources = plan.sources.map(({ source, answered, found }) =>
-    answered ? `${source}: ${found}` : `${source}: skipped: ${found}`,
-  );
+  const { deleted, kept } = plan.ofUser;
   return [
     `Destroy cluster ${plan.cluster}: ${counted(plan.deleted, 'resource')} of the stack.`,
     ...(machines.length > 0 ? [textTable(['', 'VM', 'name', 'host'], rows), ...evidence] : []),
     'Deleted: the VMs above with their snapshots, system and scratch disks; templates and images.',
     ...usersLines('ALSO DELETED: your own resources that need the cluster', deleted),
-    ...sources,
+    ...plan.sources,
     plan.deletesSecrets
       ? 'ALSO DELETED: the Talos secrets. Every kubeconfig, talosconfig and etcd snapshot of this cluster becomes useless.'
       : 'Kept: the Talos secrets (in the state), and the kubeconfig and talosconfig made from them.',
@@ -61,4 +57,15 @@ export function destroyPlanText(plan: DestroyPlan): string {
 
 function usersLines(title: string, resources: { urn: string }[]): string[] {
   return resources.length > 0 ? [`${title}: ${named(resources.map(usersResourceText), Infinity)}.`] : [];
+}
+
+/** Empty if there is none. */
+export function dataVmLines(vms: ProxmoxRow[]): string[] {
+  if (vms.length === 0) return [];
+  return [
+    'These VMs were kept, because they own the data disks. To delete one with its data for good, run:',
+    ...vms.map(
+      ({ vmid, name = '', node }) => `  ${name}, on ${node}: qm set ${vmid} --protection 0 && qm destroy ${vmid}`,
+    ),
+  ];
 }

@@ -27,6 +27,10 @@ export async function firstBuildClients(
 ): Promise<FirstBuildClients> {
   const { talosconfig } = credentialsIn(state);
   if (talosconfig === undefined) throw new Error('The state has no talosconfig yet.');
+  return clientsWith(stack, config, talosconfig);
+}
+
+export async function clientsWith(stack: Stack, config: StackConfig, talosconfig: string): Promise<FirstBuildClients> {
   secrets.addDocument(talosconfig);
   return { talos: clusterPorts(stack).talos(talosconfig), proxmox: await proxmoxOf(stack, config) };
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { dataVmLines, dataVmsIn } from '../../../../driver/features/destroy/dataVms';
+import { dataVmsIn } from '../../../../driver/features/destroy/machines';
+import { dataVmLines } from '../../../../driver/features/destroy/view';
 import { ownerHash, withOwnershipTag } from '../../../../operations/src/clients/proxmox/ownershipTag';
 
 describe('the data VMs that a destroy keeps', () => {

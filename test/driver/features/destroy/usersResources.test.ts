@@ -59,7 +59,6 @@ describe("a teardown of a stack with resources of the user's own program", () =>
       cluster: 'home',
       machines,
       deleted: 1,
-      kept: [],
       sources: [],
       deletesSecrets: false,
       ofUser,

@@ -1,18 +1,19 @@
 import type { HealthReport } from '@prox-ops/operations/checks/runner';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { once } from 'es-toolkit/function/once';
 import { planCluster } from '../../../config/plan';
-import { outdatedNodes, stackStatus, type StackStatus } from '../../plan/stackStatus';
+import { outdatedNodes, stackStatus } from '../../plan/stackStatus';
 import { messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
-import { agesOf, type SecretAge } from '../../features/secrets/ages';
+import { agesOf, type SecretAge, agesText } from '../../features/secrets/ages';
 import { checksText } from '../../show/checks';
 import { markdownBlock, markdownText } from '../../show/markdown';
 import { hasOwnPins, knownPins } from '../../stack/pins';
 import { stackFileOf } from '../../stack/stackFile';
 import { compareVersions, type Versions } from '../../stack/versions';
 import { readHealth } from '../commands/health';
-import { agesText, requireSecrets } from '../commands/secrets';
+import { requireSecrets } from '../commands/secrets';
 import { installedVersions } from '../commands/versions';
 import { waitingText } from '../../features/automation/waiting';
 import type { ScheduledResult } from '../../features/automation/ci/issues';
@@ -22,8 +23,7 @@ type Verdict = Pick<ScheduledResult, 'ok' | 'text'>;
 
 export async function runScheduledChecks(stack: Stack): Promise<ScheduledResult[]> {
   const view = new StackView(stack);
-  let reading: Promise<StackStatus> | undefined;
-  const status = (): Promise<StackStatus> => (reading ??= stackStatus(view));
+  const status = once(() => stackStatus(view));
   const files = { stackName: stack.name, directory: stack.workspace.workDir, stackFile: stackFileOf(stack) };
   return [
     await resultOf('health', `${stack.name}: the cluster is unhealthy`, async () =>

@@ -2,15 +2,19 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { counted } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
-import type { StackConfig } from '../../../config/schema';
 import { say, warn } from '../../../tools/print';
 import { confirmed } from '../ask';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks/policyPacks';
-import { Blocked, type CommandError, ExitCode } from '../../run/exit';
+import { Blocked, ExitCode } from '../../run/exit';
 import { refuseOldDataDisks } from '../../features/rebuild/emptyEtcd';
 import { missingNodes, rebuild } from '../../features/rebuild/rebuild';
 import { RecordFile, type RebuildRecord } from '../../features/rebuild/record';
-import { chooseSnapshot, describeSnapshot, type ChosenSnapshot } from '../../features/rebuild/snapshot';
+import {
+  chooseSnapshot,
+  describeSnapshot,
+  type ChosenSnapshot,
+  type RebuiltCluster,
+} from '../../features/rebuild/snapshot';
 import { PlannedFiles } from '../../features/automation/applied/plannedFiles';
 import { inSession, reconcileFirst } from '../inSession';
 import type { StackState } from '../../engine/state/state';
@@ -18,7 +22,7 @@ import { refuseBeforePreview } from '../../rollout/guards/blockers';
 import { requireAddOnFiles } from '../../stack/firstBuildFiles';
 import { fingerprint } from '../../features/secrets/bundle';
 import { mustBeSame } from '../../features/secrets/copy';
-import { type HeldSecrets } from '../../features/secrets/held';
+import { formerCas } from '../../features/secrets/held';
 import { openWithConfig, type RunOptions } from './options';
 import { copyFrom, requireSecrets } from './secrets';
 import { planPorts } from '../../plan/ports';
@@ -29,7 +33,6 @@ import { preview } from '../../engine/pulumi/engine';
 import { isUsersObject, usersLosses, type UsersLoss } from '../../engine/state/usersResources';
 import { consentsTo } from '../../rollout/common/update';
 import { usersLossLines } from '../../show/usersResources';
-import { formerCas } from '../../features/secrets/formerCas';
 
 export interface RebuildCommandOptions extends RunOptions, PolicyOptions {
   secretsCopy?: string;
@@ -50,14 +53,14 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
   const state = await view.state();
   const unfinished = record.read(fingerprint(held.bundle));
   const former = await formerCas(project).read();
-  const snapshot = await snapshotFor(options, { config, held, state, unfinished, former });
+  const { name } = config.cluster;
+  const snapshot = await snapshotFor(options, { name, bundle: held.bundle, config, former }, state, unfinished);
   const missing = missingNodes(state, planCluster(config));
   if (missing.length === 0 && unfinished?.begun !== true) {
     if (options.json !== true) say(`Nothing to rebuild: every node exists. To check the cluster: ${proxOps('health')}`);
     return ExitCode.ok;
   }
   await refuseBeforePreview('rebuild', view);
-  const { name } = config.cluster;
   const etcd = snapshot === undefined ? 'with an empty etcd' : `with etcd from ${describeSnapshot(snapshot)}`;
   const question =
     `Rebuild ${counted(missing.length, 'node')} of the cluster ${name} with its Talos secrets (Talos CA ` +
@@ -102,14 +105,6 @@ async function usersLossesOfRebuild(stack: Stack, state: StackState): Promise<Us
   return usersLosses(changes.all());
 }
 
-interface RebuildState {
-  config: StackConfig;
-  held: HeldSecrets;
-  state: StackState;
-  unfinished: RebuildRecord | undefined;
-  former: string[] | undefined;
-}
-
 /**
  * Checks the requested snapshot, or else the one that `destroy` or `restore` has noted. A rebuild that has begun must continue
  * with its snapshot: otherwise its nodes would have different etcd data.
@@ -117,36 +112,32 @@ interface RebuildState {
  */
 async function snapshotFor(
   { snapshot: requested, empty = false }: RebuildCommandOptions,
-  { config, held, state, unfinished, former }: RebuildState,
+  cluster: RebuiltCluster,
+  state: StackState,
+  unfinished: RebuildRecord | undefined,
 ): Promise<ChosenSnapshot | undefined> {
   const noted = unfinished?.snapshot;
   const previous = unfinished?.begun === true ? noted : undefined;
   const startOver = `To start over: ${proxOps('destroy')}`;
   if (previous && empty)
-    throw refused(`The unfinished rebuild must continue with its snapshot ${previous.file}`, startOver);
+    throw new Blocked(`The unfinished rebuild must continue with its snapshot ${previous.file}. ${startOver}`);
   // A `destroy` that was interrupted early has left etcd in place.
   const file = requested ?? (previous ?? (empty || state.isBootstrapped() ? undefined : noted))?.file;
   if (file === undefined) return undefined;
-  const cluster = { name: config.cluster.name, bundle: held.bundle, config, former };
   const chosen = await chooseSnapshot(file, cluster).catch((error: unknown) => {
     if (error instanceof Blocked && requested === undefined && !previous)
       error.message += `\nTo use another snapshot, pass --snapshot FILE. To start without one: ${proxOps('rebuild --empty')}`;
     throw error;
   });
   if (previous !== undefined && previous.sha256 !== chosen.contents.sha256)
-    throw refused(
+    throw new Blocked(
       `The unfinished rebuild must continue with its snapshot ${previous.file} (SHA-256 ${previous.sha256}), ` +
-        `but this file has the SHA-256 ${chosen.contents.sha256}`,
-      startOver,
+        `but this file has the SHA-256 ${chosen.contents.sha256}. ${startOver}`,
     );
   if (previous === undefined && state.isBootstrapped())
-    throw refused(
-      'The snapshot cannot be restored, because the cluster already has an etcd',
-      `To keep that etcd, leave out --snapshot. To restore the snapshot, first run: ${proxOps('destroy')}`,
+    throw new Blocked(
+      'The snapshot cannot be restored, because the cluster already has an etcd. ' +
+        `To keep that etcd, leave out --snapshot. To restore the snapshot, first run: ${proxOps('destroy')}`,
     );
   return chosen;
-}
-
-function refused(what: string, next: string): CommandError {
-  return new Blocked(`${what}. ${next}`);
 }

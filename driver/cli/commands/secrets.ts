@@ -1,18 +1,16 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { resolve } from 'node:path';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
-import { counted } from '@prox-ops/operations/runtime/words';
 import { say, sayResult } from '../../../tools/print';
 import { Blocked, ExitCode } from '../../run/exit';
 import { openStack } from '../../engine/project/project';
 import { inSession } from '../inSession';
-import { agesOf, ROTATION_DAYS, type SecretAge } from '../../features/secrets/ages';
+import { agesOf, ROTATION_DAYS, agesText } from '../../features/secrets/ages';
 import { fingerprint, type SecretsBundle } from '../../features/secrets/bundle';
 import { mustBeSame, readCopy, readIdentities, writeCopy } from '../../features/secrets/copy';
 import { heldSecrets, type HeldSecrets } from '../../features/secrets/held';
 import { importSecrets } from '../../features/secrets/importing';
 import { openWithConfig, projectFrom, type CommonOptions, type RunOptions } from './options';
-import { textTable } from '../../show/table';
 
 export interface ExportOptions extends RunOptions {
   recipient?: string[];
@@ -88,15 +86,4 @@ export async function requireSecrets(stack: Stack): Promise<HeldSecrets> {
 
 export async function copyFrom(file: string, { identity }: ImportOptions): Promise<SecretsBundle> {
   return readCopy(resolve(file), identity === undefined ? [] : readIdentities(identity));
-}
-
-export function agesText(held: HeldSecrets, ages: SecretAge[]): string {
-  const rows = ages.map(({ name, days, expires, due, rotation }) => {
-    return [name, days ?? 'unknown', expires?.toISOString().slice(0, 10) ?? '', due ? 'due' : '', rotation];
-  });
-  const table = textTable(['secret', 'days old', 'expires', '', 'how to renew'], rows);
-  const due = ages.filter((age) => age.due).length;
-  const rule = `${due === 0 ? 'No secret is' : counted(due, 'secret is', 'secrets are')} due for renewal (after ${ROTATION_DAYS} days).`;
-  const guard = `The Talos secrets are ${held.protected ? '' : 'NOT '}protected from deletion in the state.`;
-  return `${table}\n${rule} ${guard} Their Talos CA is ${fingerprint(held.bundle)}.`;
 }

@@ -10,7 +10,7 @@ import { readTalosconfig } from '../../features/power/access';
 import { manualStartNotice } from '../../features/power/cluster';
 import { notRevoked, readRotation, replacedParts } from '../../features/secrets/accept';
 import { mustBeSame } from '../../features/secrets/copy';
-import { formerCas } from '../../features/secrets/formerCas';
+import { formerCas } from '../../features/secrets/held';
 import { newCredentials } from '../../features/secrets/newCredentials';
 import { awaitPublishedCa } from '../../features/secrets/publishedCa';
 import { appliedConfiguration } from '../../plan/machines/compare';

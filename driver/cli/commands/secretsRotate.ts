@@ -3,10 +3,9 @@ import { say } from '../../../tools/print';
 import { confirmed, secretFrom } from '../ask';
 import { Blocked, ExitCode } from '../../run/exit';
 import { inSession, reconcileFirst } from '../inSession';
-import { agesOf } from '../../features/secrets/ages';
+import { agesOf, rotationText } from '../../features/secrets/ages';
 import { checkToken, tokenName } from '../../features/secrets/proxmoxToken';
 import { refusePendingChanges, rotateClientCredentials, wasInterrupted } from '../../features/secrets/rotate';
-import { rotationText } from '../../features/secrets/rotationView';
 import { openWithConfig, type RunOptions } from './options';
 import { requireSecrets } from './secrets';
 

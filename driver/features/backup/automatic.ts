@@ -36,7 +36,7 @@ export class RunBackups {
     await this.save().catch((error: unknown) => {
       throw new Blocked(`${messageOf(error)}\nFix this, or pass --skip-backup`);
     });
-    await this.saveWithState().catch((error: unknown) => this.notice(`none saved: ${messageOf(error)}`));
+    await this.saveWithState().catch((error: unknown) => this.log.notice('backup', `none saved: ${messageOf(error)}`));
     this.begun = true;
     return true;
   }
@@ -49,7 +49,7 @@ export class RunBackups {
   /** Call after the last change, so that the newest archive has the new machines. Never throws. */
   async after(): Promise<void> {
     await this.save().catch((error: unknown) =>
-      this.notice(`${ended(messageOf(error))} To try again: ${proxOps('backup')}`),
+      this.log.notice('backup', `${ended(messageOf(error))} To try again: ${proxOps('backup')}`),
     );
   }
 
@@ -60,7 +60,7 @@ export class RunBackups {
     if (destination === undefined || this.skips) return;
     // The run that began this work has saved one.
     const unfinished = unfinishedWork(await view.state());
-    if (unfinished !== undefined) return this.notice(`none saved, because ${unfinished}`);
+    if (unfinished !== undefined) return this.log.notice('backup', `none saved, because ${unfinished}`);
     const key = await configuredKey(stack);
     if (!key) throw new Blocked(`No backup was saved, because ${NO_KEY}.`);
     const place = { store: folderAt(destination, project.directory) };
@@ -85,9 +85,5 @@ export class RunBackups {
 
   private report(saved: SavedBackup): void {
     this.log.progress(`${savedBackupText(saved)} ${lacksText(saved)}`.trimEnd());
-  }
-
-  private notice(message: string): void {
-    this.log.emit({ type: 'notice', subject: 'backup', message });
   }
 }

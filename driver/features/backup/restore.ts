@@ -99,12 +99,13 @@ export async function restore(
     // An interrupted replacement of the only control plane has a newer etcd.
     if (isGone && savedEtcd(stack, config) === undefined) {
       result.machines = 'gone';
-      prepareRebuild(
-        project,
-        archive,
-        snapshot,
-        new StackState(state).hasCredentials() ? state : archive.state,
+      const built = new StackState(state).hasCredentials() ? state : archive.state;
+      const { kubeconfig, talosconfig } = new StackState(built).outputs();
+      // From now on, `up` refuses to start an empty etcd, and `rebuild` uses the snapshot.
+      new RecordFile(project.directory, project.stackName).reset(
         caFingerprint,
+        { file: snapshot, sha256: archive.etcd.sha256 },
+        { kubeconfig: String(kubeconfig), talosconfig: String(talosconfig) },
       );
       return withoutCluster(current);
     }
@@ -208,28 +209,6 @@ async function writeSnapshot(directory: string, { manifest, etcd }: Archive): Pr
     );
   });
   return file;
-}
-
-/** From now on, `up` refuses to start an empty etcd, and `rebuild` uses the snapshot. */
-function prepareRebuild(
-  { directory, stackName }: Project,
-  { etcd }: Archive,
-  file: string,
-  state: Deployment,
-  caFingerprint: string,
-): void {
-  const { kubeconfig, talosconfig } = new StackState(state).outputs();
-  new RecordFile(directory, stackName).write({
-    v: 1,
-    authority: caFingerprint,
-    begun: false,
-    since: Date.now(),
-    made: [],
-    kept: [],
-    kubeconfig: String(kubeconfig),
-    talosconfig: String(talosconfig),
-    snapshot: { file, sha256: etcd.sha256 },
-  });
 }
 
 function withoutProxmox({ directory, stackName }: Project, { message }: Error): CommandError {

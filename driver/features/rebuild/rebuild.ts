@@ -1,8 +1,5 @@
-import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { withDataDisk } from '@prox-ops/operations/dataDisk/custody';
-import { missingOfSnapshot } from '@prox-ops/operations/etcd/afterSnapshotRestore';
-import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import { LOST_STATE } from '@prox-ops/operations/runtime/findings/runbooks';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
@@ -16,11 +13,11 @@ import { contextOf } from '../../rollout/common/update';
 import type { RunNode } from '../../run/runLog';
 import { forgetOutputs } from '../../engine/access/stackSecrets';
 import { type RunSession, stage } from '../../run/session';
-import { CONFIGURATION_TYPE, HEALTH_GATE_TYPE, readState, type StackState } from '../../engine/state/state';
+import { HEALTH_GATE_TYPE, readState, type StackState } from '../../engine/state/state';
 import { fingerprint } from '../secrets/bundle';
 import type { HeldSecrets } from '../secrets/held';
-import { type IdentityCheck, identityChecks, type OldAccess } from './identity';
-import type { RebuildRecord, RecordFile } from './record';
+import { checkIdentity } from './identity';
+import type { OldAccess, RebuildRecord, RecordFile } from './record';
 import { recordInstalledAddOns } from '../../engine/repairs/installedAddOns';
 import { recordBootstrap } from '../../engine/repairs/repairs';
 import { credentialsIn } from '../../engine/repairs/unfinishedBuild';
@@ -32,6 +29,7 @@ import { refuseOtherProgram } from '../../rollout/guards/otherProgram';
 import { talosOf, proxmoxOf } from '../../engine/access/clients';
 import { clusterPorts } from '../../engine/access/ports';
 import { StackView } from '../../engine/view';
+import { isConfigured } from '../firstBuild/survey';
 
 export interface RebuildOptions {
   stack: Stack;
@@ -179,10 +177,7 @@ async function build(
   };
   refuseOtherProgram(options, 'its first update', 'rebuild');
   if (snapshot && nodes.length > 0)
-    await recoverCluster(
-      { stack, config, state, policyPacks, snapshot: snapshot.file, permissions, consents, onEvent },
-      session,
-    );
+    await recoverCluster({ ...options, state, snapshot: snapshot.file, permissions, onEvent }, session);
   else await adoptBootstrap(options, state, log.reconciled);
   if (!snapshot) await previewCharts(options, session);
   refuseOtherProgram(options, 'its last update', 'rebuild');
@@ -216,8 +211,7 @@ async function adoptBootstrap(
   report: (what: string) => void,
 ): Promise<void> {
   const { first } = planCluster(config);
-  const configured = state.ofNode(first.name).some(({ type, urn }) => type === CONFIGURATION_TYPE && state.exists(urn));
-  if (state.isBootstrapped() || !configured) return;
+  if (state.isBootstrapped() || !isConfigured(first.name, state)) return;
   if (!(await runsEtcd(await talosOf(stack), first.address))) return;
   report(`a killed run already bootstrapped etcd on ${first.name}: added to the state`);
   await recordBootstrap(stack, first, { report });
@@ -234,29 +228,4 @@ async function checkRebuilt(options: RebuildOptions, saved: RebuildRecord, sessi
   const healthy = await stage(log, 'workloads', () => awaitWorkloads(ports, access, config, session));
   const volumesComplete = await reportStorage(ports, access, config, saved, session);
   return sameIdentity && healthy && volumesComplete;
-}
-
-async function checkIdentity(
-  { stack, config, held, snapshot }: RebuildOptions,
-  now: ClusterAccess,
-  old: OldAccess,
-  { log }: RunSession,
-): Promise<boolean> {
-  const { endpoint, first } = planCluster(config);
-  const ports = clusterPorts(stack);
-  const checks = await identityChecks(ports, held.bundle, endpoint, now, old, first.address);
-  if (snapshot) checks.push(await checkRestored(ports.kubernetes(now.kubeconfig), snapshot));
-  for (const { what, ok, found } of checks)
-    log.emit({ type: ok ? 'progress' : 'notice', subject: 'identity', message: `${what}: ${found}` });
-  for (const missing of ['kubeconfig', 'talosconfig'] as const)
-    if (old[missing] === undefined) log.progress(`the old ${missing} is not available, so it was not tested`);
-  return checks.every(({ ok }) => ok);
-}
-
-/** Checks that objects of the snapshot exist again. */
-async function checkRestored(kubernetes: Kubernetes, { contents }: ChosenSnapshot): Promise<IdentityCheck> {
-  const missing = await missingOfSnapshot(kubernetes, contents);
-  if (missing.length > 0) return { what: 'snapshot', ok: false, found: `missing: ${missing.join(', ')}` };
-  const found = `restored: kube-system has its old UID, and all ${contents.namespaces.length} namespaces exist`;
-  return { what: 'snapshot', ok: true, found };
 }

@@ -31,6 +31,9 @@ const shape = z.strictObject({
  */
 export type RebuildRecord = z.infer<typeof shape>;
 
+/** Credentials from before the cluster was destroyed. */
+export type OldAccess = Pick<RebuildRecord, 'kubeconfig' | 'talosconfig'>;
+
 export type NotedSnapshot = NonNullable<RebuildRecord['snapshot']>;
 
 /** The file with the record of an unfinished rebuild. Only its owner can read it. Removed after the rebuild. */
@@ -74,10 +77,10 @@ export class RecordFile {
     replaceFile(this.path, JSON.stringify(record), { hasSecrets: true });
   }
 
-  /** Call it before a teardown deletes anything. Only the snapshot for the next rebuild stays, and no credentials. */
-  reset(caFingerprint: string | undefined, snapshot: NotedSnapshot | undefined): void {
-    if (caFingerprint === undefined || snapshot === undefined) return this.remove();
-    this.write({ v: 1, authority: caFingerprint, begun: false, since: Date.now(), made: [], kept: [], snapshot });
+  /** Call it before a teardown deletes anything. Only the snapshot for the next rebuild stays, and the given credentials. */
+  reset(authority: string | undefined, snapshot: NotedSnapshot | undefined, old: OldAccess = {}): void {
+    if (authority === undefined || snapshot === undefined) return this.remove();
+    this.write({ v: 1, authority, begun: false, since: Date.now(), made: [], kept: [], ...old, snapshot });
   }
 
   remove(): void {

@@ -5,12 +5,11 @@ import { recoverEtcd } from '@prox-ops/operations/etcd/recoverEtcd';
 import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
 import { stepSettings } from '@prox-ops/operations/runtime/contract/settings';
 import { type PollResult, notResponding, until, WaitTimeout } from '@prox-ops/operations/runtime/time/waiting';
-import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
+import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { planCluster, targetOf } from '../../../config/plan';
-import type { StackConfig } from '../../../config/schema';
-import { type Consents, type Permissions, preview, update } from '../../engine/pulumi/engine';
+import { type Permissions, preview, update } from '../../engine/pulumi/engine';
 import { NODE_READY_TYPE, type StackState } from '../../engine/state/state';
 import { recordBootstrap } from '../../engine/repairs/repairs';
 import { contextOf } from '../../rollout/common/update';
@@ -19,17 +18,14 @@ import { CLUSTER_TARGETS } from '../../run/urn';
 import { type RunSession, stage } from '../../run/session';
 import { talosOf } from '../../engine/access/clients';
 import { clusterPorts } from '../../engine/access/ports';
+import type { RebuildOptions } from './rebuild';
 
-export interface RecoveryOptions {
-  stack: Stack;
-  config: StackConfig;
+interface RecoveryOptions extends Omit<RebuildOptions, 'snapshot'> {
   /** As it is now. */
   state: StackState;
-  policyPacks: string[];
   /** Path of the snapshot. */
   snapshot: string;
   permissions: Permissions;
-  consents: Consents;
   onEvent: (event: EngineEvent) => void;
 }
 

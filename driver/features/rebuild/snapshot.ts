@@ -20,11 +20,16 @@ export interface ChosenSnapshot {
   contents: SnapshotContents;
 }
 
-/** Checks a snapshot. @param cluster `former`: see `formerCas`. @throws CommandError that lists all problems. */
-export async function chooseSnapshot(
-  name: string,
-  cluster: { name: string; bundle: SecretsBundle; config: StackConfig; former?: string[] | undefined },
-): Promise<ChosenSnapshot> {
+export interface RebuiltCluster {
+  name: string;
+  bundle: SecretsBundle;
+  config: StackConfig;
+  /** See `formerCas`. */
+  former?: string[] | undefined;
+}
+
+/** Checks a snapshot. @throws CommandError that lists all problems. */
+export async function chooseSnapshot(name: string, cluster: RebuiltCluster): Promise<ChosenSnapshot> {
   const file = resolve(name);
   const refuse = failAs([PreconditionFailed], ExitCode.blocked, (why) => `${file}: ${ended(why)}`);
   const contents = await readSnapshot(file).catch(refuse);
@@ -37,7 +42,7 @@ export async function chooseSnapshot(
 /** Compares the Kubernetes CA: with the secrets of another cluster, the data could not be decrypted. */
 function otherCluster(
   { authority, members, nodes }: SnapshotContents,
-  { name, bundle, former = [] }: { name: string; bundle: SecretsBundle; former?: string[] | undefined },
+  { name, bundle, former = [] }: RebuiltCluster,
 ): string[] {
   const [own, ...earlier] = [bundle.certs.k8s.crt, ...former].map((crt) =>
     fingerprintOf(Buffer.from(crt, 'base64').toString()),

@@ -1,5 +1,9 @@
-import { CA_NAMES, certificateOf } from './bundle';
+import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { AFTER_LEAK } from '@prox-ops/operations/runtime/findings/runbooks';
+import { counted } from '@prox-ops/operations/runtime/words';
+import { CA_NAMES, certificateOf, fingerprint } from './bundle';
 import type { HeldSecrets } from './held';
+import { textTable } from '../../show/table';
 
 /** Days after which a secret should be renewed, if a routine command can do that. */
 export const ROTATION_DAYS = 90;
@@ -78,4 +82,54 @@ function routine(age: SecretAge): SecretAge {
 
 function daysBetween(from: Date, to: Date): number {
   return Math.floor((to.getTime() - from.getTime()) / DAY);
+}
+
+export function agesText(held: HeldSecrets, ages: SecretAge[]): string {
+  const rows = ages.map(({ name, days, expires, due, rotation }) => {
+    return [name, days ?? 'unknown', date(expires), due ? 'due' : '', rotation];
+  });
+  const table = textTable(['secret', 'days old', 'expires', '', 'how to renew'], rows);
+  const due = ages.filter((age) => age.due).length;
+  const rule = `${due === 0 ? 'No secret is' : counted(due, 'secret is', 'secrets are')} due for renewal (after ${ROTATION_DAYS} days).`;
+  const guard = `The Talos secrets are ${held.protected ? '' : 'NOT '}protected from deletion in the state.`;
+  return `${table}\n${rule} ${guard} Their Talos CA is ${fingerprint(held.bundle)}.`;
+}
+
+/**
+ * The result of a rotation for the operator: a table of the ages before and after, and notes.
+ * @param formerToken name of the Proxmox API token that was replaced.
+ */
+export function rotationText(
+  before: SecretAge[],
+  after: SecretAge[],
+  formerToken?: string,
+): { table: string; facts: string[] } {
+  const rows = after.map(({ name, days, expires, due }) => {
+    const old = before.find((one) => one.name === name);
+    return [name, old?.days ?? 'unknown', days ?? 'unknown', date(expires), due ? 'due' : ''];
+  });
+  const table = textTable(['secret', 'days old before', 'now', 'expires', ''], rows);
+  const facts = formerCertificates(before, after);
+  if (formerToken !== undefined)
+    facts.push(`Proxmox API token: ${formerToken} is no longer used, but stays valid until you remove it in Proxmox.`);
+  facts.push(
+    'Copies of the Talos secrets (secrets export) contain no client certificates: they stay valid, and you need no new one.',
+    `To get the new ones: ${proxOps('talosconfig --merge')} && ${proxOps('kubeconfig --merge')}`,
+  );
+  return { table, facts };
+}
+
+function formerCertificates(before: SecretAge[], after: SecretAge[]): string[] {
+  return before.flatMap(({ name, expires }) => {
+    const now = after.find((other) => other.name === name)?.expires;
+    if (expires === undefined || now === undefined || now.getTime() === expires.getTime()) return [];
+    return [
+      `${name}: the new one expires on ${date(now)}. The old one cannot be revoked, and gives access until ` +
+        `${date(expires)}. If it was stolen, see ${AFTER_LEAK}`,
+    ];
+  });
+}
+
+function date(day: Date | undefined): string {
+  return day?.toISOString().slice(0, 10) ?? '';
 }

@@ -1,3 +1,4 @@
+import { z } from 'zod';
 import { plain, type StateEntry } from '../../engine/state/deployment';
 import type { ReadableStack } from '../../engine/state/directRead';
 import { KUBECONFIG_TYPE, PROXMOX_PROVIDER, SECRETS_TYPE } from '../../engine/state/stateEntries';
@@ -7,6 +8,8 @@ import { exportState } from '../../engine/state/stateChange';
 import { clusterPart } from '../../engine/state/usersEntries';
 import { decryptedConfig } from '../../engine/access/stackSecrets';
 import { savedAccess } from '../../../config/run/savedAccess';
+import type { Project } from '../../engine/project/project';
+import { StackNote } from '../../engine/state/stackNote';
 
 /** The Talos secrets in the stack's state. */
 export interface HeldSecrets {
@@ -62,4 +65,9 @@ function dateOf(time: unknown): Date | undefined {
 /** The cluster's resources in the state. Contains secrets in plain text, which must not be logged. */
 export async function stateEntries(stack: ReadableStack): Promise<StateEntry[]> {
   return clusterPart(await exportState(stack)).deployment.resources ?? [];
+}
+
+/** The certificates of the CAs that Kubernetes had before a rotation: PEM in base64. An etcd snapshot names its own. */
+export function formerCas(project: Pick<Project, 'directory' | 'stackName'>): StackNote<string[]> {
+  return new StackNote(project, 'former-authorities', z.array(z.string()));
 }

@@ -2,7 +2,7 @@ import { KubernetesUnreachable } from '@prox-ops/operations/clients/kubernetes';
 import { firstAnswer } from '@prox-ops/operations/clients/session';
 import { until } from '@prox-ops/operations/runtime/time/waiting';
 import { ended } from '@prox-ops/operations/runtime/words';
-import { Blocked, type CommandError, messageOf } from '../../run/exit';
+import { Blocked, messageOf } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
 import { bundleText, certificateOf, type SecretsBundle } from './bundle';
 import { kubeconfigClient, talosClient } from '../../engine/state/stateEntries';
@@ -28,19 +28,19 @@ export async function newCredentials(
   const talos = ports.talos(talosconfig);
   const kubeconfig = await firstAnswer(controlPlanes, (address) => talos.kubeconfig(address)).catch(
     (error: unknown) => {
-      throw refused(`No control plane accepts the new talosconfig: ${messageOf(error)}`);
+      throw new Blocked(ended(`No control plane accepts the new talosconfig: ${messageOf(error)}`));
     },
   );
   secrets.addDocument(kubeconfig);
   assertSignedBy(bundle.certs.k8s.crt, kubeconfigClient(kubeconfig).client.clientCertificate, 'kubeconfig');
   const client = ports.kubernetes(kubeconfig, 0);
   const refuse = (why: string): never => {
-    throw refused(`The Kubernetes API does not accept the new kubeconfig: ${why}`);
+    throw new Blocked(ended(`The Kubernetes API does not accept the new kubeconfig: ${why}`));
   };
   await until({
     clock: ports.clock,
     timeout: patience,
-    ...(signal && { signal }),
+    signal,
     every: 2_000,
     look: () =>
       client.list('/api/v1/nodes').then(
@@ -64,9 +64,5 @@ export async function newTalosconfig(stack: ReadableStack, bundle: SecretsBundle
 /** A certificate from another CA would belong to another cluster. */
 function assertSignedBy(ca: string, certificate: string, what: string): void {
   if (certificateOf(certificate).verify(certificateOf(ca).publicKey)) return;
-  throw refused(`The new ${what} was signed by the CA of another cluster`);
-}
-
-function refused(reason: string): CommandError {
-  return new Blocked(ended(reason));
+  throw new Blocked(`The new ${what} was signed by the CA of another cluster.`);
 }

@@ -2,7 +2,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { savedAccess } from '../../../config/run/savedAccess';
 import { PROXMOX_TOKEN } from '../../../config/values/secretKeys';
-import { Blocked, type CommandError } from '../../run/exit';
+import { Blocked } from '../../run/exit';
 import { decryptedConfig } from '../../engine/access/stackSecrets';
 import { secrets } from '../../run/secretFilter';
 import { clusterPorts } from '../../engine/access/ports';
@@ -24,13 +24,13 @@ export interface TokenChange {
  * @throws CommandError without the tokens.
  */
 export async function checkToken(stack: Stack, endpoint: string, to: string): Promise<TokenChange> {
-  if (!PROXMOX_TOKEN.test(to)) throw refused(`--proxmox-token: expected USER@REALM!ID=UUID, found another format`);
+  if (!PROXMOX_TOKEN.test(to)) throw new Blocked(`--proxmox-token: expected USER@REALM!ID=UUID, found another format.`);
   const from = (await decryptedConfig(stack))[TOKEN_KEY]?.value;
   if (from === undefined)
-    throw refused(
+    throw new Blocked(
       `This command cannot replace the token, because it is not among the stack's secrets (${TOKEN_KEY}). ` +
         `Put the new one into PROXMOX_VE_API_TOKEN or ${savedAccess(stack.workspace.workDir, stack.name).token}, wherever ` +
-        `the old one is, and run ${proxOps('up')} to use it`,
+        `the old one is, and run ${proxOps('up')} to use it.`,
     );
   secrets.addToken(from);
   // The command runs again after an interrupt.
@@ -38,7 +38,7 @@ export async function checkToken(stack: Stack, endpoint: string, to: string): Pr
   const [before, after] = await Promise.all([permissionsOf(stack, endpoint, from), permissionsOf(stack, endpoint, to)]);
   const missing = lostPrivileges(before, after);
   if (missing.length > 0)
-    throw refused(`The new token lacks permissions that the current one has: ${missing.join(', ')}`);
+    throw new Blocked(`The new token lacks permissions that the current one has: ${missing.join(', ')}.`);
   return { from, to };
 }
 
@@ -51,7 +51,7 @@ async function permissionsOf(stack: Stack, endpoint: string, token: string): Pro
   try {
     return await clusterPorts(stack).proxmox(endpoint, token).get<Permissions>('/access/permissions');
   } catch (error) {
-    throw refused(`Proxmox does not accept the token ${tokenName(token)}: ${(error as Error).message}`);
+    throw new Blocked(`Proxmox does not accept the token ${tokenName(token)}: ${(error as Error).message}.`);
   }
 }
 
@@ -62,8 +62,4 @@ export function lostPrivileges(before: Permissions, after: Permissions): string[
       .filter((name) => after[path]?.[name] === undefined)
       .map((name) => `${path} ${name}`),
   );
-}
-
-function refused(message: string): CommandError {
-  return new Blocked(`${message}.`);
 }

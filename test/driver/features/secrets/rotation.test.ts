@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { talosClient } from '../../../../driver/engine/state/stateEntries';
 import { plain, secret, type Deployment, type StateEntry } from '../../../../driver/engine/state/deployment';
-import { agesOf } from '../../../../driver/features/secrets/ages';
+import { agesOf, rotationText } from '../../../../driver/features/secrets/ages';
 import { bundleDifferences } from '../../../../driver/features/secrets/bundle';
 import type { HeldSecrets } from '../../../../driver/features/secrets/held';
 import { lostPrivileges } from '../../../../driver/features/secrets/proxmoxToken';
-import { rotationText } from '../../../../driver/features/secrets/rotationView';
 import { clientCredentialsIn, withCredentials, withCredentialsOf } from '../../../../driver/engine/repairs/credentials';
 import { someSecrets } from '../../../support/secrets-bundle';
 

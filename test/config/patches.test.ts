@@ -8,7 +8,7 @@ import { machinePatches } from '../../config/machines/machinePatches';
 import { planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { validate } from '../../config/validate';
-import { takePatchFiles } from '../../driver/features/automation/ci/proposedPatches';
+import { takePatchFiles } from '../../driver/features/automation/ci/proposed';
 import { planDigest } from '../../driver/plan/planDigest';
 import { patchFilesOf, readStackFile } from '../../driver/stack/stackFile';
 import { rawText } from '../support/stack-files';

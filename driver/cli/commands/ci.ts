@@ -24,8 +24,7 @@ import { readCiFacts, readPublicFacts, readRepository } from '../../features/aut
 import { finding, syncIssue, type ScheduledResult } from '../../features/automation/ci/issues';
 import { addSummary, pullRequestNumber, setOutputs } from '../../features/automation/ci/job';
 import { runScheduledChecks } from '../ci/scheduledChecks';
-import { foreignDestinations } from '../../features/automation/ci/proposed';
-import { takePatchFiles } from '../../features/automation/ci/proposedPatches';
+import { foreignDestinations, takePatchFiles } from '../../features/automation/ci/proposed';
 import { moveProposedRelease } from '../../features/automation/ci/proposedRelease';
 import { rollInputs } from '../ci/rollInputs';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';

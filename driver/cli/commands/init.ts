@@ -5,13 +5,12 @@ import { shownBackend } from '../../engine/project/backend';
 import { claimStack } from '../../engine/project/copies';
 import { findDirectory, openStack, projectIn } from '../../engine/project/project';
 import type { Dialog } from '../../features/init/dialog';
-import { programStep } from '../../features/init/existingProgram';
+import { programStep, addCiliumValues, projectDirectory, scaffold } from '../../features/init/scaffold';
 import { type Answers, proposeStackFile } from '../../features/init/init';
 import { keychainStep } from '../../features/init/keychain';
 import { moveState } from '../../features/init/moveState';
 import { choosePlace, privateFolderText } from '../../features/init/privateFolder';
 import { backendFor, hasSettings, refuseUsedState, saveStack } from '../../features/init/save';
-import { addCiliumValues, projectDirectory, scaffold } from '../../features/init/scaffold';
 import { Blocked, ExitCode } from '../../run/exit';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { setSecret } from '../../engine/access/stackSecrets';
@@ -31,21 +30,11 @@ export interface InitCommandOptions extends Omit<Answers, 'token'> {
 
 /** `prox-ops init`: describes a new cluster in a stack file. Changes nothing in Proxmox. */
 export async function initCommand(options: InitCommandOptions): Promise<ExitCode> {
-  const {
-    cwd,
-    stack,
-    tokenFile,
-    repositoryToken,
-    projectOnly = false,
-    moveState: movesState = false,
-    useLogin = false,
-    yes = false,
-    ...answers
-  } = options;
+  const { cwd, stack, tokenFile, repositoryToken, useLogin = false, yes = false } = options;
   const dialog = { ask: yes ? proposed : answerTo, report: say, interactive: !yes && process.stdin.isTTY };
-  if (movesState) return moveStateOut(findDirectory(cwd ?? process.cwd()), dialog);
+  if (options.moveState) return moveStateOut(findDirectory(cwd ?? process.cwd()), dialog);
   const directory = projectDirectory(cwd ?? process.cwd());
-  if (projectOnly) return onlyProject(directory);
+  if (options.projectOnly) return onlyProject(directory);
   const project = projectIn(directory, stack ?? (process.env.PULUMI_STACK || 'home'));
   const { stackName, stackFile } = project;
   const inProject = (words: string): string =>
@@ -59,10 +48,10 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
   await refuseUsedState(project);
   const place = await choosePlace(directory, dialog);
   const backend = backendFor(project, useLogin || (stack ?? process.env.PULUMI_STACK ?? '').includes('/'));
-  const proxmox = answers.proxmox ?? process.env.PROXMOX_VE_ENDPOINT;
+  const proxmox = options.proxmox ?? process.env.PROXMOX_VE_ENDPOINT;
   const token = tokenFile === undefined ? process.env.PROXMOX_VE_API_TOKEN : secretFrom(tokenFile, '--token-file');
   const key = repositoryToken === undefined ? undefined : secretFrom(repositoryToken, '--repository-token');
-  const given = { ...answers, ...(proxmox && { proxmox }), ...(token && { token }) };
+  const given = { ...options, ...(proxmox && { proxmox }), ...(token && { token }) };
   const proposal = await proposeStackFile(project, given, dialog);
   const written = [...scaffold(directory), ...(proposal.config.cilium ? addCiliumValues(directory) : [])];
   saveStack(project, proposal.text, proposal.token, backend, place);

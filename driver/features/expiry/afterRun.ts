@@ -1,19 +1,18 @@
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, basename } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import { z } from 'zod';
 import type { StackConfig } from '../../../config/schema';
-import { filesAt, unlessMissing } from '../../engine/locks/files';
+import { filesAt, unlessMissing, type BackendFiles } from '../../engine/locks/files';
 import type { Project } from '../../engine/project/project';
 import { StackNote } from '../../engine/state/stackNote';
 import { historyOf, UPDATES_READ } from '../../engine/state/updateHistory';
 import { ExitCode, messageOf } from '../../run/exit';
 import { type LoggedEvent, type RunLog, runsDirectory } from '../../run/runLog';
 import { readStackFile } from '../../stack/stackFile';
-import { deleteExpiredFiles, type GrowingFolder, type CleanUp, type FileGroup } from './expiring';
 import { OWN_FOLDER } from '../../../config/run/ownFolder';
 
 interface Run {
@@ -33,7 +32,7 @@ const EVENT_LOG = /^\.jsonl$/;
 /** See `RunLog.attach`. */
 const NODE_LOG = /^\.[\w.-]+\.log$/;
 
-const names = z.array(z.string());
+const noteShape = z.array(z.string());
 
 /** Notes what a run has stored, and deletes what earlier ones have stored long ago. Call it last. Never throws. */
 export async function expireOldFiles({ project, runId, log, isUnattended }: Run, now = Date.now()): Promise<void> {
@@ -64,16 +63,59 @@ export async function expireOldFiles({ project, runId, log, isUnattended }: Run,
     const history = historyOf(project);
     if (!history) return;
     const folder = { ...history, groupOf: (file: string) => updateOf(project.stackName, file), keep: UPDATES_READ };
-    const note = new StackNote(project, 'expiring-history', names);
+    const note = new StackNote(project, 'expiring-history', noteShape);
     await expireNoted(folder, note, { isOwn: ({ at }) => at >= began, now, mayDelete });
   });
 }
 
 type Note = Pick<StackNote<string[]>, 'read' | 'write'>;
 
+/** Milliseconds for which every file stays. */
+const KEPT_FOR = 30 * 86_400_000;
+
+/** Files that belong together. */
+interface FileGroup {
+  name: string;
+  /** When they were written, in milliseconds. */
+  at: number;
+}
+
+/** A folder to which runs keep adding files. */
+interface GrowingFolder {
+  files: Pick<BackendFiles, 'list' | 'remove'>;
+  path: string;
+  /** What a file belongs to, by its name. Undefined for one that must never be deleted. */
+  groupOf: (file: string) => FileGroup | undefined;
+  /** So many of the newest stay, however old they are. */
+  keep: number;
+}
+
+/** The clean-up at the end of one run. */
+interface CleanUp {
+  /** Whether this run has stored it, and it may expire. */
+  isOwn: (group: FileGroup) => boolean;
+  now: number;
+  mayDelete: boolean;
+}
+
+/**
+ * Deletes old files, but only those that a run has noted as its own. So what an earlier release, a direct `pulumi up` or a
+ * person has stored stays.
+ */
 async function expireNoted(folder: GrowingFolder, note: Note, cleanUp: CleanUp): Promise<void> {
+  const { isOwn, now, mayDelete } = cleanUp;
   const before = (await note.read()) ?? [];
-  const after = await deleteExpiredFiles(folder, before, cleanUp);
+  const known = new Set(before);
+  const own = (await folder.files.list(folder.path)).flatMap((path) => {
+    const group = folder.groupOf(basename(path));
+    return group && (known.has(group.name) || isOwn(group)) ? [{ path, ...group }] : [];
+  });
+  const names = [...new Set(own.sort((left, right) => left.at - right.at).map(({ name }) => name))];
+  const newest = new Set(names.slice(-folder.keep));
+  const due = own.filter(({ name, at }) => mayDelete && at < now - KEPT_FOR && !newest.has(name));
+  for (const { path } of due) await folder.files.remove(path);
+  const gone = new Set(due.map(({ name }) => name));
+  const after = names.filter((name) => !gone.has(name));
   // In a bucket with versions, each write stays.
   if (!isDeepStrictEqual(after, before)) await note.write(after);
 }
@@ -84,7 +126,7 @@ function localNote({ directory, stackName }: Project, what: string): Note {
   return {
     read: async () => {
       const text = await readFile(file, 'utf8').catch(unlessMissing<string>);
-      return orUndefined(() => names.parse(JSON.parse(text ?? '')));
+      return orUndefined(() => noteShape.parse(JSON.parse(text ?? '')));
     },
     write: (value) => Promise.resolve(replaceFile(file, JSON.stringify(value), { mode: 0o600 })),
   };

@@ -64,5 +64,3 @@ export async function refuseOldProxmox(client: ProxmoxClient): Promise<void> {
       `Upgrade it to ${OLDEST_PROXMOX} or newer.`,
   );
 }
-
-/** These reasons may end with a command. */

@@ -3,7 +3,6 @@ import { zfsCacheOn } from '@prox-ops/operations/clients/proxmox/hostMemory';
 import { reservesDisks } from '@prox-ops/operations/clients/proxmox/inventory';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { controlPlanesPerHost, CORES_PER_THREAD, hostReserve } from '../../../config/values/capacity';
-import type { CommandError } from '../../run/exit';
 import { Blocked } from '../../run/exit';
 
 /** The number of nodes of a cluster. */
@@ -155,7 +154,7 @@ function countsZfsCache({ storages }: LiveHost): boolean {
   return zfsCacheOn(storages.map(({ kind }) => kind)) === 'unknown';
 }
 
-function noRoom(site: Hosts, { controlPlanes, workers }: NodeCounts, remedy: string): CommandError {
+function noRoom(site: Hosts, { controlPlanes, workers }: NodeCounts, remedy: string): Blocked {
   const amounts = (memory: number, cores: number, disk: number): string =>
     `${Math.floor(memory / GIB)} GiB of memory, ${cores} virtual cores and ${disk} GiB of ${site.disks}`;
   const needed = amounts(

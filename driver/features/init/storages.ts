@@ -1,8 +1,7 @@
 import { canStore } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { LiveHost, LiveStorage } from '@prox-ops/operations/clients/proxmox/details';
-import type { CommandError } from '../../run/exit';
-import { hasRoomForNode } from './placement';
 import { Blocked } from '../../run/exit';
+import { hasRoomForNode } from './placement';
 
 /** The storages for disks and images, and the hosts that can have nodes with them. */
 export interface Storages {
@@ -53,7 +52,7 @@ function pairOf(hosts: LiveHost[], disks: LiveStorage, images: LiveStorage): { s
   return { storages: { disks: disks.name, images: images.name, hosts: chosen }, rank: rank.map(Number) };
 }
 
-function noStorage(hosts: LiveHost[], purpose: string, content: string, wanted: string | undefined): CommandError {
+function noStorage(hosts: LiveHost[], purpose: string, content: string, wanted: string | undefined): Blocked {
   const able = hosts.flatMap(({ storages }) => storages.filter(({ shared }) => content !== 'import' || !shared));
   const all = new Map(able.map((one) => [one.name, one.content]));
   const found = [...all].map(([name, kinds]) => `${name} (${kinds.join(', ')})`).join(', ') || 'no storage';

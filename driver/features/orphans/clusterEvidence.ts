@@ -3,11 +3,13 @@ import type { LinstorNode, LinstorResource } from '@prox-ops/operations/clients/
 import type { Session } from '@prox-ops/operations/clients/session';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { hostsOf, type EtcdView } from '@prox-ops/operations/cluster/etcdView';
-import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
+import { onError } from '@prox-ops/operations/runtime/errors';
 import { askSource } from './evidence';
-import { connectWithoutRetries } from '../../engine/access/access';
+import { connectWithoutRetries, clusterAccess } from '../../engine/access/access';
 import type { ReadableStack } from '../../engine/state/directRead';
 import { ClusterView } from '@prox-ops/operations/cluster/view';
+import { CommandError } from '../../run/exit';
+import type { StackConfig } from '../../../config/schema';
 
 /** The members that the cluster knows. A source that did not answer is absent, and listed in `unknown`. */
 export interface ClusterEvidence {
@@ -20,9 +22,12 @@ export interface ClusterEvidence {
   unknown: string[];
 }
 
-/** Reads Kubernetes, LINSTOR and etcd. Changes nothing and never throws. */
-export async function gatherCluster(stack: ReadableStack, access: ClusterAccess): Promise<ClusterEvidence> {
+/** Reads Kubernetes, LINSTOR and etcd. Changes nothing. */
+export async function gatherCluster(stack: ReadableStack, config: StackConfig): Promise<ClusterEvidence> {
   const found: ClusterEvidence = { answering: new Map(), unknown: [] };
+  // If the cluster was never finished, its members are unknown.
+  const access = await clusterAccess(stack, config).catch(onError([CommandError], ({ message }) => message));
+  if (typeof access === 'string') return { ...found, unknown: [access] };
   const session = await askSource(found, 'the cluster', () => connectWithoutRetries(stack, access));
   if (!session) return found;
   const view = new ClusterView(session, access.controlPlanes);

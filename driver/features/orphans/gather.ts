@@ -140,7 +140,7 @@ async function gatherVolumes(found: Evidence, proxmox: ProxmoxClient, host: stri
 function noteImage(found: Evidence, volume: StorageVolume, { volid, vmid, parent }: VolumeRow): void {
   if (parent !== undefined) found.bases.add(`${volume.storage}:${parent}`);
   // For a linked clone, `base-9000-disk-0/vm-105-disk-0`, the last part has its id.
-  const vmId = Number(/[:/](?:vm|base)-(\d+)-[^/]*$/.exec(volid)?.[1] ?? vmid);
+  const vmId = Number(volumeOwnerId(volid) ?? vmid);
   if (Number.isInteger(vmId)) found.images.push({ ...volume, vmId });
 }
 

@@ -11,7 +11,13 @@ export async function stalePci(proxmox: Reader, found: Evidence, planned: string
   const mappings = (await askSource(survey, 'PCI mappings', () => readMappings(proxmox, 'pci'))) ?? [];
   // A token without Mapping.Audit sees none, although they may exist.
   if (mappings.length === 0) return survey;
-  const problems = await problemsOf(proxmox, mappings, survey);
+  const problems = new Map<string, string[]>();
+  // Only the host of a device can check it.
+  for (const host of new Set(mappings.flatMap(({ hosts }) => hosts))) {
+    const rows = await askSource(survey, `PCI mappings on ${host}`, () => readMappings(proxmox, 'pci', host));
+    for (const { id, errors } of rows ?? [])
+      for (const error of errors) problems.set(id, [...(problems.get(id) ?? []), `${host}: ${error}`]);
+  }
   const used = new Set([...planned, ...found.machines.flatMap(({ pci = {} }) => Object.values(pci))]);
   for (const { id, hosts } of mappings) {
     const problem = problems.get(id)?.join('; ');
@@ -28,21 +34,6 @@ export async function stalePci(proxmox: Reader, found: Evidence, planned: string
   }
   survey.leftovers.push(...withoutMapping(found, mappings));
   return survey;
-}
-
-/** Only the host of a device can check it. @returns the errors, by mapping. */
-async function problemsOf(
-  proxmox: Reader,
-  mappings: DeviceMapping[],
-  survey: LeftoverSurvey,
-): Promise<Map<string, string[]>> {
-  const problems = new Map<string, string[]>();
-  for (const host of new Set(mappings.flatMap(({ hosts }) => hosts))) {
-    const rows = await askSource(survey, `PCI mappings on ${host}`, () => readMappings(proxmox, 'pci', host));
-    for (const { id, errors } of rows ?? [])
-      for (const error of errors) problems.set(id, [...(problems.get(id) ?? []), `${host}: ${error}`]);
-  }
-  return problems;
 }
 
 function withoutMapping({ machines }: Evidence, mappings: DeviceMapping[]): Leftover[] {

@@ -25,7 +25,9 @@ export async function removeOrphans(surveyed: SurveyInput, listed: Leftover[], s
   for (const leftover of ordered) {
     if (session.signal.aborted) return ExitCode.interrupted;
     const state = await readState(surveyed.stack);
-    const now = await confirmOrphan(surveyed, state, leftover);
+    const { leftovers } = await surveyLeftovers(surveyed, state, true);
+    const now = leftovers.find((found) => isSameLeftover(found, leftover));
+    if (!now?.target) throw noLongerOrphan(leftover, now?.evidence);
     await remove(surveyed, state, now.target, session);
     const { kind, name, where, size, evidence } = now;
     const what = `deleted ${name}${where === '' ? '' : ` on ${where}`}${size === undefined ? '' : ` (${bytesText(size)})`}`;
@@ -34,18 +36,10 @@ export async function removeOrphans(surveyed: SurveyInput, listed: Leftover[], s
   return ExitCode.ok;
 }
 
-/** @throws CommandError if it may have an owner now. It is not deleted, and neither are the following ones. */
-async function confirmOrphan(
-  surveyed: SurveyInput,
-  state: StackState,
-  leftover: Leftover,
-): Promise<Leftover & { target: DeletionTarget }> {
-  const now = (await surveyLeftovers(surveyed, state, true)).leftovers.find((found) => isSameLeftover(found, leftover));
-  if (now?.target !== undefined) return { ...now, target: now.target };
-  const why = now === undefined ? 'it no longer exists, or has an owner now' : now.evidence;
-  throw new CommandError(
-    `The ${leftover.kind} ${leftover.name} was not deleted: ${why}. ` +
-      `To list the leftovers again: ${proxOps('orphans')}`,
+/** It may have an owner now. It is not deleted, and neither are the following ones. */
+function noLongerOrphan({ kind, name }: Leftover, why = 'it no longer exists, or has an owner now'): CommandError {
+  return new CommandError(
+    `The ${kind} ${name} was not deleted: ${why}. To list the leftovers again: ${proxOps('orphans')}`,
     ExitCode.outOfService,
   );
 }

@@ -2,9 +2,8 @@ import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../../config/schema';
 import { clusterAccess, connectWithoutRetries } from '../../engine/access/access';
-import { CommandError } from '../../run/exit';
 import { nodesOfRuns } from '../../plan/history';
-import { gatherCluster, type ClusterEvidence } from './clusterEvidence';
+import { gatherCluster } from './clusterEvidence';
 import { goneMachines, staleRecords } from './dnsRecords';
 import { gatherProxmox } from './gather';
 import { judgeLeftovers } from './judge';
@@ -34,7 +33,7 @@ export async function surveyLeftovers(
   const own = ownOf(state, config, exclusive);
   const client = await proxmoxOf(stack, config);
   const proxmox = await gatherProxmox(client);
-  const cluster = await clusterOf(stack, config);
+  const cluster = await gatherCluster(stack, config);
   const history = await nodesOfRuns(directory, stack.name);
   const members = judgeMembers({ proxmox, cluster, own, history });
   const parts = [
@@ -52,14 +51,4 @@ export async function surveyLeftovers(
     leftovers: parts.flatMap(({ leftovers }) => leftovers).sort(byKind),
     unknown: [...new Set(parts.flatMap(({ unknown }) => unknown))],
   };
-}
-
-/** If the cluster was never finished or does not answer, its members are unknown. */
-async function clusterOf(stack: Stack, config: StackConfig): Promise<ClusterEvidence> {
-  try {
-    return await gatherCluster(stack, await clusterAccess(stack, config));
-  } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
-    return { answering: new Map(), unknown: [error.message] };
-  }
 }

@@ -4,6 +4,8 @@ import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import type { ComparedChecks } from '@prox-ops/operations/verify/verify';
+import { once } from 'es-toolkit/function/once';
+import { mapValues } from 'es-toolkit/object/mapValues';
 import { variantExtensions } from '../../../config/nodes/variants';
 import { type NodePlan, planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
@@ -28,21 +30,15 @@ export function comparedChecks(
   config: StackConfig,
   compare: () => Promise<Comparison>,
 ): ComparedChecks & { stackFile: Check } {
-  const { nodes } = planCluster(config);
-  let compared: Promise<Comparison> | undefined;
+  const compared = once(compare);
   const check = ({ expected, good, has, unknown, ...about }: Part): Check => ({
     ...about,
     run: async () => {
-      const comparison = await (compared ??= compare());
+      const comparison = await compared();
       return verdict([...problemsOf(comparison, has), ...notCompared(unknown(comparison), comparison)], expected, good);
     },
   });
-  return {
-    versions: check(versions(nodes)),
-    images: check(images(config, nodes)),
-    vlans: check(vlans(nodes)),
-    stackFile: check(everything(nodes)),
-  };
+  return mapValues(partsOf(config), check);
 }
 
 function problemsOf({ edits, manualChanges }: Comparison, has: Part['has']): Finding[] {
@@ -79,58 +75,52 @@ function hasAnswered({ live }: Sides): boolean {
   return liveSchematic(live) !== undefined;
 }
 
-function versions(nodes: NodePlan[]): Part {
+function partsOf(config: StackConfig): Record<keyof ComparedChecks | 'stackFile', Part> {
+  const { nodes } = planCluster(config);
   const releases = new Set(nodes.map(({ release }) => `Talos ${release.talos}, kubelet ${release.kubernetes}`));
-  return {
-    id: 'versions',
-    describe: 'every node runs the Talos and Kubernetes releases of the stack file',
-    how: 'Kubernetes: osImage and kubeletVersion of every Node',
-    expected: 'the releases of the stack file',
-    good: `${counted(nodes.length, 'node')}: ${[...releases].join('; ')}`,
-    has: ({ of, found, wanted }) => of === 'release' && found !== wanted,
-    // A Node keeps its versions while its machine is down.
-    unknown: unknownAmong(nodes, (sides) => hasAnswered(sides) && sides.live.kubelet !== undefined),
-  };
-}
-
-function images(config: StackConfig, nodes: NodePlan[]): Part {
   const variants = [...new Set(nodes.map(({ variant }) => variant))];
   const extensions = new Set(variants.flatMap((variant) => variantExtensions(config, variant)));
   const contents = `${counted(variants.length, 'variant')}, ${counted(extensions.size, 'extension')}`;
-  return {
-    id: 'images',
-    describe: 'every node runs the schematic and the extensions of its variant',
-    how: 'talosctl get extensionstatuses on every node, compared with the schematic in the state',
-    expected: 'the schematic and extensions of the stack file',
-    good: `${contents} on ${counted(nodes.length, 'node')}`,
-    has: ({ of }) => of === 'image',
-    unknown: unknownAmong(nodes, hasAnswered),
-  };
-}
-
-function vlans(nodes: NodePlan[]): Part {
   const vms = nodes.filter(({ metal }) => !metal);
   const tags = [...new Set(vms.flatMap(({ nics }) => nics.flatMap(({ vlan }) => vlan ?? [])))];
-  const list = tags.sort((left, right) => left - right).join(', ') || 'none';
+  const vlans = tags.sort((left, right) => left - right).join(', ') || 'none';
   return {
-    id: 'vlans',
-    describe: "every VM's NICs are on the bridges and VLANs of the stack file",
-    how: 'Proxmox: netN of every VM',
-    expected: 'bridges and VLANs of the stack file',
-    good: `VLANs ${list} on ${counted(vms.length, 'VM')}`,
-    has: ({ of, setting }) => of === 'hardware' && /^net\d/.test(setting),
-    unknown: unknownAmong(vms, ({ live }) => live.options !== undefined),
-  };
-}
-
-function everything(nodes: NodePlan[]): Part {
-  return {
-    id: 'stack-file',
-    describe: 'every node has the release, machine configuration, host and hardware of the stack file, and runs',
-    how: 'the stack file, the state, the machines and their VMs',
-    expected: 'no difference',
-    good: `${counted(nodes.length, 'node')} as in the stack file`,
-    has: () => true,
-    unknown: ({ unread }) => unread,
+    versions: {
+      id: 'versions',
+      describe: 'every node runs the Talos and Kubernetes releases of the stack file',
+      how: 'Kubernetes: osImage and kubeletVersion of every Node',
+      expected: 'the releases of the stack file',
+      good: `${counted(nodes.length, 'node')}: ${[...releases].join('; ')}`,
+      has: ({ of, found, wanted }) => of === 'release' && found !== wanted,
+      // A Node keeps its versions while its machine is down.
+      unknown: unknownAmong(nodes, (sides) => hasAnswered(sides) && sides.live.kubelet !== undefined),
+    },
+    images: {
+      id: 'images',
+      describe: 'every node runs the schematic and the extensions of its variant',
+      how: 'talosctl get extensionstatuses on every node, compared with the schematic in the state',
+      expected: 'the schematic and extensions of the stack file',
+      good: `${contents} on ${counted(nodes.length, 'node')}`,
+      has: ({ of }) => of === 'image',
+      unknown: unknownAmong(nodes, hasAnswered),
+    },
+    vlans: {
+      id: 'vlans',
+      describe: "every VM's NICs are on the bridges and VLANs of the stack file",
+      how: 'Proxmox: netN of every VM',
+      expected: 'bridges and VLANs of the stack file',
+      good: `VLANs ${vlans} on ${counted(vms.length, 'VM')}`,
+      has: ({ of, setting }) => of === 'hardware' && /^net\d/.test(setting),
+      unknown: unknownAmong(vms, ({ live }) => live.options !== undefined),
+    },
+    stackFile: {
+      id: 'stack-file',
+      describe: 'every node has the release, machine configuration, host and hardware of the stack file, and runs',
+      how: 'the stack file, the state, the machines and their VMs',
+      expected: 'no difference',
+      good: `${counted(nodes.length, 'node')} as in the stack file`,
+      has: () => true,
+      unknown: ({ unread }) => unread,
+    },
   };
 }

@@ -1,6 +1,7 @@
 import type { Project } from '../../../engine/project/project';
 import { git } from '../ci/git';
 import { type Fingerprint, fingerprintOf } from './fingerprint';
+import { remembered } from '../../../run/remembered';
 
 /** `at`: milliseconds since 1970. */
 export interface Commit {
@@ -34,8 +35,7 @@ export class Checkout {
     const { stackName } = this.project;
     const read = (file: string): Promise<string | undefined> => this.ask('show', `${commit}:./${file}`);
     if ((await read(`Pulumi.${stackName}.yaml`)) === undefined) return undefined;
-    if (!this.fingerprints.has(commit)) this.fingerprints.set(commit, fingerprintOf(stackName, read));
-    return this.fingerprints.get(commit);
+    return remembered(this.fingerprints, commit, () => fingerprintOf(stackName, read));
   }
 
   /** Whether a commit since that time has given the path this value, whatever later commits did. */
@@ -50,9 +50,8 @@ export class Checkout {
   }
 
   private ask(...args: string[]): Promise<string | undefined> {
-    const key = args.join(' ');
-    const answer = this.answers.get(key) ?? git(checkoutOf(this.project), ...args).catch(() => undefined);
-    this.answers.set(key, answer);
-    return answer;
+    return remembered(this.answers, args.join(' '), () =>
+      git(checkoutOf(this.project), ...args).catch(() => undefined),
+    );
   }
 }

@@ -17,7 +17,7 @@ export function pullRequestNumber(): number {
 /** Sets outputs for later steps and jobs. Does nothing outside of a job. */
 export function setOutputs(outputs: Record<string, string>): void {
   const { GITHUB_OUTPUT } = process.env;
-  if (GITHUB_OUTPUT === undefined || GITHUB_OUTPUT === '') return;
+  if (!GITHUB_OUTPUT) return;
   // A random delimiter: with a known one, a value with several lines could set other outputs.
   const end = `end-${randomUUID()}`;
   for (const [name, value] of Object.entries(outputs))
@@ -27,6 +27,5 @@ export function setOutputs(outputs: Record<string, string>): void {
 /** Adds to the summary of the step. Does nothing outside of a job. */
 export function addSummary(markdown: string): void {
   const { GITHUB_STEP_SUMMARY } = process.env;
-  if (GITHUB_STEP_SUMMARY !== undefined && GITHUB_STEP_SUMMARY !== '')
-    appendFileSync(GITHUB_STEP_SUMMARY, secrets.clean(`${markdown.trimEnd()}\n\n`));
+  if (GITHUB_STEP_SUMMARY) appendFileSync(GITHUB_STEP_SUMMARY, secrets.clean(`${markdown.trimEnd()}\n\n`));
 }

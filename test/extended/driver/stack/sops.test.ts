@@ -7,7 +7,7 @@ import { configWarnings } from '../../../../config/advice/advice';
 import { validate } from '../../../../config/validate';
 import type { CiFacts } from '../../../../driver/features/automation/ci/init/facts';
 import { credentialVariables } from '../../../../driver/features/automation/ci/init/steps';
-import { takePatchFiles } from '../../../../driver/features/automation/ci/proposedPatches';
+import { takePatchFiles } from '../../../../driver/features/automation/ci/proposed';
 import { Findings } from '../../../../driver/features/adopt/findings';
 import type { LiveNode } from '../../../../driver/features/adopt/liveCluster';
 import { readSecrets } from '../../../../driver/features/adopt/secretsYaml';

@@ -8,7 +8,7 @@ import { clusterPorts } from '../../engine/access/ports';
 import { planCluster } from '../../../config/plan';
 import type { RunSession } from '../../run/session';
 import type { ChosenSnapshot } from './snapshot';
-import type { RebuildOptions } from './rebuild';
+import type { RebuildOptions } from './options';
 import type { OldAccess } from './record';
 
 /** The result of one check that the rebuilt cluster has the old identity. */

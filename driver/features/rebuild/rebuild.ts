@@ -8,21 +8,20 @@ import type { StackConfig } from '../../../config/schema';
 import { clusterAccess } from '../../engine/access/access';
 import { ClusterProgress } from '../../rollout/node/clusterProgress';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
-import { type Consents, preview, update } from '../../engine/pulumi/engine';
+import { preview, update } from '../../engine/pulumi/engine';
 import { contextOf } from '../../rollout/common/update';
 import type { RunNode } from '../../run/runLog';
 import { forgetOutputs } from '../../engine/access/stackSecrets';
 import { type RunSession, stage } from '../../run/session';
 import { HEALTH_GATE_TYPE, readState, type StackState } from '../../engine/state/state';
 import { fingerprint } from '../secrets/bundle';
-import type { HeldSecrets } from '../secrets/held';
 import { checkIdentity } from './identity';
-import type { OldAccess, RebuildRecord, RecordFile } from './record';
+import type { OldAccess, RebuildRecord } from './record';
 import { recordInstalledAddOns } from '../../engine/repairs/installedAddOns';
 import { recordBootstrap } from '../../engine/repairs/repairs';
 import { credentialsIn } from '../../engine/repairs/unfinishedBuild';
 import { recoverCluster } from './recovery';
-import { type ChosenSnapshot, describeSnapshot } from './snapshot';
+import { describeSnapshot } from './snapshot';
 import { awaitWorkloads, reportStorage } from './workloads';
 import { permissionsUpTo } from '../../plan/permissions';
 import { refuseOtherProgram } from '../../rollout/guards/otherProgram';
@@ -30,19 +29,7 @@ import { talosOf, proxmoxOf } from '../../engine/access/clients';
 import { clusterPorts } from '../../engine/access/ports';
 import { StackView } from '../../engine/view';
 import { isConfigured } from '../firstBuild/survey';
-
-export interface RebuildOptions {
-  stack: Stack;
-  config: StackConfig;
-  held: HeldSecrets;
-  policyPacks: string[];
-  /** Of the program when the user was asked. */
-  programDigest?: string;
-  record: RecordFile;
-  consents: Consents;
-  /** Snapshot to restore etcd from. Without one, etcd starts empty. */
-  snapshot?: ChosenSnapshot | undefined;
-}
+import type { RebuildOptions } from './options';
 
 /** Nodes that are missing or incomplete in the state. */
 export function missingNodes(state: StackState, plan: ClusterPlan): RunNode[] {

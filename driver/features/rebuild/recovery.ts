@@ -18,7 +18,7 @@ import { CLUSTER_TARGETS } from '../../run/urn';
 import { type RunSession, stage } from '../../run/session';
 import { talosOf } from '../../engine/access/clients';
 import { clusterPorts } from '../../engine/access/ports';
-import type { RebuildOptions } from './rebuild';
+import type { RebuildOptions } from './options';
 
 interface RecoveryOptions extends Omit<RebuildOptions, 'snapshot'> {
   /** As it is now. */

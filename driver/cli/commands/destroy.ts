@@ -13,7 +13,7 @@ import { keptDisks } from '../../features/destroy/keptDisks';
 import { surveyLosses } from '../../features/destroy/survey';
 import { refuseUndeletable } from '../../features/destroy/proxmoxSettings';
 import { deletedVms, planTeardown, shownMachines, tearDown } from '../../features/destroy/tearDown';
-import { destroyPlanText, dataVmLines } from '../../features/destroy/view';
+import { destroyPlanText } from '../../features/destroy/view';
 import { waitForStackLock, type Consents } from '../../engine/pulumi/engine';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { RecordFile } from '../../features/rebuild/record';
@@ -27,7 +27,8 @@ import { heldSecrets, type HeldSecrets } from '../../features/secrets/held';
 import { type OpenedStack, openWithConfig, type RunOptions } from './options';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { refuseRunningMachines } from '../../features/destroy/metal';
-import { confirmedDeletionsInTeardown } from '../../features/destroy/machines';
+import { confirmedDeletionsInTeardown } from '../../features/destroy/consent';
+import { dataVmLines } from '../../features/destroy/dataVms';
 import { removeOwnershipTags } from '../../engine/repairs/ownershipTags';
 import { planPorts } from '../../plan/ports';
 

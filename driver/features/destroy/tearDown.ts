@@ -3,7 +3,6 @@ import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { refuseSnapshots } from '@prox-ops/operations/dataDisk/handOver';
 import { PreconditionFailed, withRemedy } from '@prox-ops/operations/runtime/errors';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
-import { CLUSTER_COMPONENT } from '@prox-ops/operations/runtime/contract/ownResources';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { dependenciesOf, plain, type StateEntry } from '../../engine/state/deployment';
@@ -16,7 +15,8 @@ import { Blocked, ExitCode, failAs } from '../../run/exit';
 import type { RunNode } from '../../run/runLog';
 import type { RunSession } from '../../run/session';
 import { ownerIn } from '../../engine/state/owner';
-import { dataVmsIn, type VmOfState, describeVmOfState, checkVmsOfState } from './machines';
+import { dataVmsIn } from './dataVms';
+import { type VmOfState, describeVmOfState, checkVmsOfState } from './machines';
 import { danglingSettings, removeMemberships, waitForLocks } from './proxmoxSettings';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { witnessesOf } from '../../engine/vms/doomed';
@@ -25,8 +25,9 @@ import { otherCaFindings } from '../../engine/access/otherCas';
 import { GUARD_TYPE, guardOf, readState, type StackState } from '../../engine/state/state';
 import { splitUrn } from '../../run/urn';
 import { proxmoxOf } from '../../engine/access/clients';
-import { withoutReferences, isUsersEntry, isProviderEntry } from '../../engine/state/usersEntries';
+import { withoutReferences, isUsersEntry } from '../../engine/state/usersEntries';
 import { isUsersObject } from '../../engine/state/usersResources';
+import { usersScope } from './usersResources';
 import { clusterPorts } from '../../engine/access/ports';
 
 export interface TeardownPlan {
@@ -231,47 +232,4 @@ export function selectResources(resources: StateEntry[], keepReason: KeepReason)
   };
   for (const { urn } of reasons) keep(urn);
   return { deleted: resources.map(({ urn }) => urn).filter((urn) => !keptUrns.has(urn)), kept: reasons };
-}
-
-/** VMs and containers, in each of the provider's versions of them. */
-const GUEST = /^proxmoxve:.*(vm|container|VirtualMachine)/i;
-
-const ROOTS = ['pulumi:pulumi:Stack', CLUSTER_COMPONENT];
-
-/** What a teardown does to the resources of the user's own program. */
-interface UsersScope {
-  /** URNs of those that stay. */
-  kept: Set<string>;
-  /** The whole state, in which none of them refers to what is deleted. Entries that need no edit for that are the same. */
-  entries: StateEntry[];
-}
-
-/**
- * A resource of the user is deleted only if it needs a deleted part of the cluster, as an object in its Kubernetes does. `rebuild`
- * must create such a resource again. A guest has its own data, so it always stays, with the user's resources that it needs.
- * @param deleted URNs of the cluster's resources that the teardown deletes, if the user's resources do not need them.
- */
-function usersScope(entries: StateEntry[], deleted: readonly string[]): UsersScope {
-  // These have nothing to delete, so they stay as long as a resource needs them.
-  const outlivesCluster = (entry: StateEntry): boolean =>
-    isProviderEntry(entry) ? entry.type !== 'pulumi:providers:kubernetes' : ROOTS.includes(entry.type);
-  const lasting = new Set(entries.filter(outlivesCluster).map(({ urn }) => urn));
-  const doomed = new Set(deleted.filter((urn) => !lasting.has(urn)));
-  const users = entries.filter(isUsersEntry);
-  const spared = new Set<string>();
-  for (const entry of users.toReversed())
-    if (GUEST.test(entry.type) || spared.has(entry.urn))
-      for (const urn of [entry.urn, ...needsOf(entry)]) spared.add(urn);
-  const kept = new Set<string>();
-  for (const entry of users)
-    (spared.has(entry.urn) || !needsOf(entry).some((urn) => doomed.has(urn)) ? kept : doomed).add(entry.urn);
-  const isDoomed = (urn: string): boolean => doomed.has(urn);
-  return {
-    kept,
-    entries: entries.map((entry) => (kept.has(entry.urn) ? withoutReferences(entry, isDoomed, entries) : entry)),
-  };
-}
-
-function needsOf(entry: StateEntry): string[] {
-  return [...dependenciesOf(entry), ...(typeof entry['deletedWith'] === 'string' ? [entry['deletedWith']] : [])];
 }

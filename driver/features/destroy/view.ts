@@ -1,5 +1,4 @@
 import { named, counted, ended } from '@prox-ops/operations/runtime/words';
-import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { type KeptDisks, keptDisksText } from './keptDisks';
 import type { VmOfState } from './machines';
 import { usersResourceText } from '../../engine/state/usersResources';
@@ -57,15 +56,4 @@ export function destroyPlanText(plan: DestroyPlan): string {
 
 function usersLines(title: string, resources: { urn: string }[]): string[] {
   return resources.length > 0 ? [`${title}: ${named(resources.map(usersResourceText), Infinity)}.`] : [];
-}
-
-/** Empty if there is none. */
-export function dataVmLines(vms: ProxmoxRow[]): string[] {
-  if (vms.length === 0) return [];
-  return [
-    'These VMs were kept, because they own the data disks. To delete one with its data for good, run:',
-    ...vms.map(
-      ({ vmid, name = '', node }) => `  ${name}, on ${node}: qm set ${vmid} --protection 0 && qm destroy ${vmid}`,
-    ),
-  ];
 }

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { dataVmsIn } from '../../../../driver/features/destroy/machines';
-import { dataVmLines } from '../../../../driver/features/destroy/view';
+import { dataVmLines, dataVmsIn } from '../../../../driver/features/destroy/dataVms';
 import { ownerHash, withOwnershipTag } from '../../../../operations/src/clients/proxmox/ownershipTag';
 
 describe('the data VMs that a destroy keeps', () => {

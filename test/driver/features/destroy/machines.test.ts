@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { ownershipTag } from '@prox-ops/operations/clients/proxmox/ownershipTag';
 import { VM_TYPE } from '../../../../driver/engine/state/state';
-import { confirmedDeletionsInTeardown, checkVmsOfState } from '../../../../driver/features/destroy/machines';
+import { confirmedDeletionsInTeardown } from '../../../../driver/features/destroy/consent';
+import { checkVmsOfState } from '../../../../driver/features/destroy/machines';
 import {
   FakeGuests,
   type MachineIs,

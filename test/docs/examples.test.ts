@@ -26,11 +26,4 @@ describe('the examples that the manual shows', () => {
     for (const [file, text] of programs)
       assert.equal(old.transpileModule(text, { reportDiagnostics: true }).diagnostics.length, 0, file);
   });
-
-  it('have the same complete stack file in the README as in the reference', () => {
-    const [readme, reference] = ['../README.md', 'stack-file.md'].map(
-      (page) => /```yaml\n[^]*?\n```/.exec(readPage(page))![0],
-    );
-    assert.equal(readme, reference);
-  });
 });

@@ -5,6 +5,7 @@ import { configWarnings } from '../../config/advice/advice';
 import { failuresOf } from '../../config/failures/index';
 import { stackFileSchema } from '../../config/jsonSchema';
 import { generatedPart, withGeneratedPart } from '../support/generated-part';
+import { readPage } from '../support/manual';
 import { REPOSITORY } from '../support/stack-files';
 import { stackReference } from '../support/stack-reference';
 import { configIn } from '../support/typed-stacks';
@@ -12,13 +13,15 @@ import { configIn } from '../support/typed-stacks';
 const PAGE = join(REPOSITORY, 'docs/stack-file.md');
 const SCRIPT = 'docs stack-file';
 
-describe('docs/stack-file.md', () => {
-  it('begins with a complete stack file that gets no warning', () => {
-    const config = configIn(/```yaml\n([^]*?)```/.exec(readFileSync(PAGE, 'utf8'))?.[1] ?? '');
+describe('the README', () => {
+  it('has a complete stack file that gets no warning', () => {
+    const config = configIn(/```yaml\n([^]*?)```/.exec(readPage('../README.md'))?.[1] ?? '');
     assert.deepEqual([...configWarnings(config), ...failuresOf(config, REPOSITORY)], []);
   });
+});
 
-  it('lists every key with its default and its description', () => {
+describe('docs/stack-file.md', () => {
+  it('lists the keys with their defaults and descriptions', () => {
     const reference = stackReference(stackFileSchema());
     const page = readFileSync(PAGE, 'utf8');
     if (process.env.PROX_OPS_WRITE_DOCS === '1') writeFileSync(PAGE, withGeneratedPart(page, SCRIPT, reference));

@@ -83,7 +83,7 @@ describe('a cluster that was installed from the ISO', function () {
     assert.match(`${vm(102)['ide2']} ${vm(102)['ipconfig0']}`, /iso.* undefined$/);
   });
 
-  it('has printed what docs/adopt.md shows', () => transcript.assertUnchanged());
+  it('has printed what its transcript has', () => transcript.assertUnchanged());
 
   it('gets a setting and a patch release of Kubernetes without a restart', async () => {
     const before = boots();

@@ -19,6 +19,12 @@ export function withGeneratedPart(page: string, script: string, part: string): s
   return `${page.slice(0, page.indexOf(begin) + begin.length)}\n\n${part}\n\n${page.slice(page.indexOf(END, page.indexOf(begin)))}`;
 }
 
+/** Names as code, in alphabetical order. */
+export function codeList(names: string[]): string {
+  const sorted = names.toSorted((left, right) => left.localeCompare(right, 'en'));
+  return sorted.map((name) => `\`${name}\``).join(', ');
+}
+
 /** A table, aligned as prettier does it. */
 export function markdownTable([head = [], ...rows]: string[][]): string {
   const widths = head.map((_, column) => Math.max(...[head, ...rows].map((row) => row[column]?.length ?? 0)));

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildProgram } from '../../../driver/cli/program';
-import { commandIndex, commandReference } from '../../support/command-reference';
+import { commandIndex, exitCodeTable } from '../../support/command-reference';
 import { generatedPart, withGeneratedPart } from '../../support/generated-part';
 import { REPOSITORY } from '../../support/stack-files';
 
 const PAGE = join(REPOSITORY, 'docs/commands.md');
 const PARTS = [
   ['begins with an index in the groups of --help', 'docs commands # index', commandIndex],
-  ['lists every command and option with its help text', 'docs commands', commandReference],
+  ['lists the exit codes of --help', 'docs commands # exit codes', exitCodeTable],
 ] as const;
 
 describe('docs/commands.md', () => {

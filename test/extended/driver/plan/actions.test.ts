@@ -23,6 +23,7 @@ import type { Readers, Sides } from '../../../../driver/plan/drift/sides';
 import { inRepairOrder, nodesThatAreOff, withObstacles } from '../../../../driver/plan/drift/repairOrder';
 import { compareVm } from '../../../../driver/plan/machines/vm';
 import type { PlannedNode } from '../../../../driver/plan/rollPlan';
+import { groupedBy } from '../../../../driver/run/format';
 import { differenceLines } from '../../../../driver/show/differences';
 import { Lab } from '../../../lab/proxmox/harness';
 import {
@@ -420,9 +421,18 @@ describe('the list of actions in Proxmox', () => {
   });
 
   it('is in the manual', () => {
-    const OUTCOMES = { 'no matter': 'does not matter', 'keep or undo': 'keep or undo', blocks: '**blocks**' };
-    const rows = Object.values(ACTIONS).map(({ of, does, outcome, then }) => [of, does, OUTCOMES[outcome], then]);
-    const table = markdownTable([['of', 'action', 'outcome', 'what to know or do'], ...rows]);
+    const OUTCOMES = {
+      'no matter': 'is harmless',
+      'keep or undo': 'waits for you to keep or undo it',
+      blocks: 'blocks a replacement',
+    };
+    const rows = [...groupedBy(Object.values(ACTIONS), ({ of }) => of)].map(([of, actions]) => [
+      of,
+      ...Object.keys(OUTCOMES).map((outcome) =>
+        actions.flatMap((action) => (action.outcome === outcome ? action.does : [])).join('; '),
+      ),
+    ]);
+    const table = markdownTable([['an action on a', ...Object.values(OUTCOMES)], ...rows]);
     const [page, script] = ['hosts.md', 'docs proxmox-actions'];
     if (process.env['PROX_OPS_WRITE_DOCS'] === '1')
       writeFileSync(join(REPOSITORY, 'docs', page), withGeneratedPart(readPage(page), script, table));

@@ -2,12 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { BLOCKER_CODES, LOSS_CODES, WARNING_CODES } from '../../../../operations/src/runtime/findings/findingCodes';
-import { generatedPart, markdownTable, withGeneratedPart } from '../../../support/generated-part';
-
-function tableOf(codes: Record<string, string>): string {
-  const rows = Object.entries(codes).sort(([one], [other]) => (one < other ? -1 : 1));
-  return markdownTable([['code', 'meaning'], ...rows.map(([code, meaning]) => [`\`${code}\``, meaning])]);
-}
+import { codeList, generatedPart, withGeneratedPart } from '../../../support/generated-part';
 
 describe('the table of finding codes', () => {
   const rows = [LOSS_CODES, BLOCKER_CODES, WARNING_CODES].flatMap((codes) => Object.entries(codes));
@@ -23,9 +18,9 @@ describe('the table of finding codes', () => {
   it('is in the manual', () => {
     const [file, script] = [join(__dirname, '../../../../docs/finding-codes.md'), 'docs finding-codes'];
     const sections = { Losses: LOSS_CODES, 'Blockers or warnings': BLOCKER_CODES, 'Only warnings': WARNING_CODES };
-    const parts = Object.entries(sections).flatMap(([title, codes]) => [`## ${title}`, tableOf(codes)]);
-    const [page, tables] = [readFileSync(file, 'utf8'), parts.join('\n\n')];
-    if (process.env.PROX_OPS_WRITE_DOCS === '1') writeFileSync(file, withGeneratedPart(page, script, tables));
-    else assert.equal(generatedPart(page, script), tables, `out of date, run: npm run ${script}`);
+    const parts = Object.entries(sections).flatMap(([title, codes]) => [`## ${title}`, codeList(Object.keys(codes))]);
+    const [page, lists] = [readFileSync(file, 'utf8'), parts.join('\n\n')];
+    if (process.env.PROX_OPS_WRITE_DOCS === '1') writeFileSync(file, withGeneratedPart(page, script, lists));
+    else assert.equal(generatedPart(page, script), lists, `out of date, run: npm run ${script}`);
   });
 });

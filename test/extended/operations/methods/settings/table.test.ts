@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { patchLayers } from '../../../../../config/machines/machinePatches';
 import { planCluster } from '../../../../../config/plan';
@@ -9,30 +9,16 @@ import { newSecrets, renderMachine } from '../../../../../driver/stack/renderMac
 import { riskyChanges } from '../../../../../operations/src/methods/settings/differences';
 import {
   isStaged,
-  METHODS,
   rowsBelow,
   rowsOf,
   settingsOfRow,
   TABLE,
   type SettingRow,
 } from '../../../../../operations/src/methods/settings/table';
-import { FORMS } from '../../../../../operations/src/talosForm/places';
 import { ensureTools } from '../../../../../tools/index';
-import { generatedPart, markdownTable, withGeneratedPart } from '../../../../support/generated-part';
 import { SAMPLES } from '../../../../support/setting-samples';
 import { smallStack } from '../../../../support/small-stack';
 import { REPOSITORY } from '../../../../support/stack-files';
-
-/** Values with which the places of these fields show. */
-const SAMPLE_FIELDS = {
-  labels: { a: '' },
-  taints: { a: '' },
-  issuingCA: { cert: '', key: '' },
-  acceptedCAs: [''],
-  config: {
-    resources: [{ providers: [{ secretbox: { keys: [{ name: 'key2', secret: '' }] } }], resources: ['secrets'] }],
-  },
-};
 
 interface Schema {
   $ref?: string;
@@ -86,41 +72,6 @@ describe('the table of Talos settings', () => {
       'baseRuntimeSpecOverrides disks env features.apidCheckExtKeyUsage features.diskQuotaSupport features.rbac ' +
         'features.stableHostname files systemDiskEncryption type udev',
     );
-  });
-
-  it('is in docs/config-changes.md', () => {
-    const [file, script] = [join(REPOSITORY, 'docs/config-changes.md'), 'docs talos-settings'];
-    const namesOf = (row: SettingRow) =>
-      Object.entries(row.settings).map(([parent, fields]) => {
-        const isWhole =
-          parent !== '' &&
-          rowsOf(parent).length === 0 &&
-          rowsBelow(parent).every((other) => other.settings[parent] === fields);
-        const keys = fields.split(/\s+/);
-        return `\`${isWhole ? parent : [parent, keys.length > 1 ? `{${keys.join(', ')}}` : fields].filter(Boolean).join('.')}\``;
-      });
-    const cells = rows.map((row) => [
-      `${namesOf(row).join(', ') || 'any other'}${row.when ? `: ${row.when.text}` : ''}`,
-      row.effect === 'unproven' ? 'reboot the first node' : METHODS[row.effect],
-      row.because,
-    ]);
-    // Aligned, each line would be as long as the longest.
-    const lines = markdownTable([['settings', 'method', 'because'], ...cells]).replaceAll(/( ) +|(---)-+/g, '$1$2');
-    const olderForms = Object.entries(FORMS).map(([kind, { fields = {}, whole }]) => {
-      const sample = { name: 'default', url: '', $patch: undefined, ...SAMPLE_FIELDS };
-      const places = Object.entries(fields).map(([field, place]) =>
-        typeof place === 'string' ? { [place]: 0 } : place(sample[field as 'name'] ?? {}),
-      );
-      const paths = [...places, whole?.(sample)].flatMap((one) => Object.keys(one ?? {}));
-      const sections = new Set(paths.map((path) => `\`${path.split('.').slice(0, 3).join('.')}\``));
-      return [`\`${kind}\``, [...sections].join(', ')];
-    });
-    const ofNewKinds = markdownTable([['document of Talos 1.14 or later', 'counts as'], ...olderForms]);
-    const both = [lines, ofNewKinds.replaceAll(/( ) +|(---)-+/g, '$1$2')];
-    const table = both.map((one) => `<!-- prettier-ignore -->\n${one}`).join('\n\n');
-    const page = readFileSync(file, 'utf8');
-    if (process.env.PROX_OPS_WRITE_DOCS === '1') writeFileSync(file, withGeneratedPart(page, script, table));
-    else assert.equal(generatedPart(page, script), table, `out of date, run: npm run ${script}`);
   });
 
   describe('with a configuration that talosctl has rendered', () => {

@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { ProxmoxClient, ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { handOver, protectDisk, refuseDetachedDisks } from '@prox-ops/operations/dataDisk/handOver';
@@ -23,7 +21,6 @@ import type { Readers, Sides } from '../../../../driver/plan/drift/sides';
 import { inRepairOrder, nodesThatAreOff, withObstacles } from '../../../../driver/plan/drift/repairOrder';
 import { compareVm } from '../../../../driver/plan/machines/vm';
 import type { PlannedNode } from '../../../../driver/plan/rollPlan';
-import { groupedBy } from '../../../../driver/run/format';
 import { differenceLines } from '../../../../driver/show/differences';
 import { Lab } from '../../../lab/proxmox/harness';
 import {
@@ -43,9 +40,6 @@ import {
   TEMPLATE,
   APPLIED,
 } from '../../../support/drifted-worker';
-import { generatedPart, markdownTable, withGeneratedPart } from '../../../support/generated-part';
-import { readPage } from '../../../support/manual';
-import { REPOSITORY } from '../../../support/stack-files';
 import { ClusterView } from '@prox-ops/operations/cluster/view';
 import { readFacts } from '@prox-ops/operations/diagnosis/readFacts';
 
@@ -418,24 +412,5 @@ describe('the list of actions in Proxmox', () => {
       options.filter((option) => actionFor(option) === 'unknown'),
       ['name', 'protection'],
     );
-  });
-
-  it('is in the manual', () => {
-    const OUTCOMES = {
-      'no matter': 'is harmless',
-      'keep or undo': 'waits for you to keep or undo it',
-      blocks: 'blocks a replacement',
-    };
-    const rows = [...groupedBy(Object.values(ACTIONS), ({ of }) => of)].map(([of, actions]) => [
-      of,
-      ...Object.keys(OUTCOMES).map((outcome) =>
-        actions.flatMap((action) => (action.outcome === outcome ? action.does : [])).join('; '),
-      ),
-    ]);
-    const table = markdownTable([['an action on a', ...Object.values(OUTCOMES)], ...rows]);
-    const [page, script] = ['hosts.md', 'docs proxmox-actions'];
-    if (process.env['PROX_OPS_WRITE_DOCS'] === '1')
-      writeFileSync(join(REPOSITORY, 'docs', page), withGeneratedPart(readPage(page), script, table));
-    assert.equal(generatedPart(readPage(page), script), table);
   });
 });

@@ -11,7 +11,7 @@ import type { Step } from '@prox-ops/operations/step/step';
 import { saveDataDisk } from '@prox-ops/operations/storageSteps/dataDisks';
 import { OPTION_KINDS } from '@prox-ops/operations/vmOptions/optionTable';
 import { VM_TYPE } from '../../../../driver/engine/state/state';
-import { actionFor, ACTIONS } from '../../../../driver/plan/drift/actions';
+import { actionFor } from '../../../../driver/plan/drift/actions';
 import { findManualChanges } from '../../../../driver/plan/drift/manualChanges';
 import type { ManualChange } from '../../../../driver/plan/drift/manualChange';
 import { manualHostPartChanges } from '../../../../driver/plan/drift/hostParts';

@@ -38,7 +38,7 @@ describe('npm run test:slow', () => {
     const { status, stdout } = slow({});
     // The last release is part of the gate.
     const releases = ['compat/format1', 'compat/adopted0.8'];
-    const all = [...suites, ...releases, 'lab', 'image', 'vm', 'mutations', 'proxmox', 'renovate'];
+    const all = [...suites, ...releases, 'lab', 'image', 'vm', 'mutations', 'proxmox', 'renovate', 'sweeps'];
     assert.equal(status, 0, stdout);
     assert.deepEqual(stdout.match(/^\S+(?= +\d+:\d\d {2}passed$)/gm)?.sort(), all.sort());
     assert.ok(stdout.endsWith(`\n${2 * all.length} passed, 0 failed\n`), stdout);

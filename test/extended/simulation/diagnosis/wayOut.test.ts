@@ -1,4 +1,4 @@
 import { testWaysOut } from './wayOut';
 
-// The suite e2e/wayOut has the other cases.
+// test/sweeps/wayOut.test.ts has the other cases.
 testWaysOut(true);

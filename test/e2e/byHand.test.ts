@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { resolve } from 'node:path';
 import { LabHistory } from '../support/labHistory';
 import { testShownPlan } from './cases/shownPlan';
 
@@ -47,7 +47,7 @@ describe('a cluster whose owner also works in Proxmox', function () {
     const before = site.cluster.vm(worker).generation;
     const token = byHand.makeToken('root@pam!second');
     const [, file = ''] = /put it into\s+(\S+)/.exec(await site.cluster.succeeds('secrets')) ?? [];
-    writeFileSync(join(engine.project, file), token);
+    writeFileSync(resolve(engine.project, file), token);
     byHand.removeToken('prox-ops@pve!lab');
     await site.cluster.succeeds('roll', '--yes', '--replace', worker);
     assert.notEqual(site.cluster.vm(worker).generation, before);

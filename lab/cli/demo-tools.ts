@@ -5,6 +5,7 @@ import { warn } from '../../tools/print.js';
 import { DEMO_RELEASE } from '../inventory/project.js';
 import { ensurePart } from '../real/parts/cache.js';
 import { condaPrograms } from '../real/parts/packages.js';
+import type { PreparationReporter } from './demo-simulation.js';
 
 /** One release, so all of them must come from one source. */
 const KUBERNETES = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'] as const;
@@ -31,15 +32,15 @@ export interface DemoTools {
  * do that: the tests must meet the release that prox-ops installs by default.
  */
 export async function demoTools(
+  reporter: PreparationReporter = { progress: printProgress(), report: warn, reportWork: warn },
   ensure = ensureTools,
-  report: (line: string) => void = warn,
   platform = `${process.platform}/${process.arch}`,
 ): Promise<DemoTools> {
-  const progress = printProgress();
+  const { progress } = reporter;
   const found = await ensure(KUBERNETES, { progress, builds: false }).catch((error: unknown) => {
     if (!(error instanceof ToolsError)) throw error;
   });
-  const packaged = !found && platform === PACKAGED.platform && (await packagedKubernetes(report));
+  const packaged = !found && platform === PACKAGED.platform && (await packagedKubernetes(reporter));
   const kubernetes = found ?? (packaged || undefined);
   // In one call, which says what all of its builds will cost.
   const names = TOOL_NAMES.filter((name) => !(kubernetes && name in kubernetes));
@@ -48,12 +49,12 @@ export async function demoTools(
 }
 
 /** @returns undefined, after it has reported why, when the packages cannot be installed. */
-async function packagedKubernetes(report: (line: string) => void): Promise<KubernetesTools | undefined> {
+async function packagedKubernetes({ report, reportWork }: PreparationReporter): Promise<KubernetesTools | undefined> {
   const { version, checksums } = PACKAGED;
   const packages = Object.entries(checksums).map(([name, sum]) => `${name}==${version.slice(1)}[sha256=${sum}]`);
   const programs = KUBERNETES.map((name) => `bin/${name}`);
   try {
-    const folder = await ensurePart(condaPrograms(`kubernetes-${version}`, packages, programs), report);
+    const folder = await ensurePart(condaPrograms(`kubernetes-${version}`, packages, programs), reportWork);
     report(`The demo runs Kubernetes ${version} from conda-forge, because ${DEMO_RELEASE.kubernetes} needs compiling.`);
     return Object.fromEntries(KUBERNETES.map((name) => [name, join(folder, name)])) as KubernetesTools;
   } catch (error) {

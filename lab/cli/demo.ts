@@ -8,6 +8,7 @@ import { elapsedText } from '../../tools/index.js';
 import { createLabProject, DEMO_RELEASE } from '../inventory/project.js';
 import { LabNetwork } from '../world/network.js';
 import { clientOf, projectDirectory, type Output, type Target } from './context.js';
+import { withSimulation } from './demo-simulation.js';
 import { demoSteps, realDemoSteps } from './demo-steps.js';
 import { demoTools } from './demo-tools.js';
 import { down } from './down.js';
@@ -64,7 +65,11 @@ export async function demo(target: Target, options: DemoOptions, output: Output)
 }
 
 /** Checks the options before anything is started, and gets the tools. */
-export async function prepareDemo(target: Target, options: DemoOptions, getTools = demoTools): Promise<Setup> {
+export async function prepareDemo(
+  target: Target,
+  options: DemoOptions,
+  getTools = () => withSimulation(demoTools),
+): Promise<Setup> {
   let { kubernetes } = DEMO_RELEASE;
   if (options.machines === 'real') {
     if (options.size !== undefined)

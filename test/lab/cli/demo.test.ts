@@ -63,8 +63,9 @@ describe('the demo', () => {
   describe('its tools', () => {
     let built: string[];
     let reported: string[];
+    let work: string[];
     beforeEach(() => {
-      [built, reported] = [[], []];
+      [built, reported, work] = [[], [], []];
       Object.assign(process.env, { PROX_OPS_CACHE: join(folder.path, 'cache'), PATH: folder.path });
     });
 
@@ -79,7 +80,9 @@ describe('the demo', () => {
         if (!downloads) built.push(...names);
         return Promise.resolve(Object.fromEntries(names.map((name) => [name, `/pinned/${name}`])) as never);
       };
-      return demoTools(ensure, (line) => reported.push(line), platform);
+      const report = (line: string) => void reported.push(line);
+      const reportWork = (line: string) => void work.push(line);
+      return demoTools({ progress: () => undefined, report, reportWork }, ensure, platform);
     }
 
     function assertPinned(found: DemoTools): void {
@@ -100,7 +103,9 @@ describe('the demo', () => {
       assert.equal(found.kubernetes, 'v1.34.3');
       for (const name of KUBERNETES) assert.equal(readFileSync(found.tools[name], 'utf8'), 'packaged\n');
       assert.match(reported.at(-1) ?? '', /runs Kubernetes v1\.34\.3 from conda-forge/);
+      assert.match(work.splice(0).join(), /preparing it/);
       assert.equal(dirname((await tools()).tools.kubectl), dirname(found.tools.kubectl));
+      assert.deepEqual(work, []);
       assert.match(
         readFileSync(calls(), 'utf8'),
         /^create .* --channel conda-forge( kubernetes-\w+==1\.34\.3\[sha256=[0-9a-f]{64}\]){2}\n$/,

@@ -3,7 +3,7 @@ import type { Finding } from '../../runtime/findings/finding.js';
 import type { Processes } from '../../runtime/processes/processes.js';
 import { valueOf } from '../../runtime/read.js';
 import { aboutNode, concerns } from '../../runtime/findings/subject.js';
-import { followsFromSatellite } from '../../storage/linstor/causes.js';
+import { findNamed } from '../../storage/linstor/rules.js';
 import { getsNewVm, isDrained, leavesService, replacesVm, waitsForCluster } from '../action.js';
 import { creatableFindings } from './proxmox/creatable.js';
 import { majorityFindings, noSnapshotFindings, toleranceFindings } from './etcd/etcd.js';
@@ -219,5 +219,5 @@ function conditionsOf({ snapshot, facts, rollout, unfinished }: ClusterInput): F
   const down = changes.filter((change) => unfinished.includes(change.name) && !isRunning(change, snapshot));
   return found
     .filter((one) => !unfinished.some((node) => isImplied(one, node)))
-    .filter((one) => !down.some(({ name }) => followsFromSatellite(one, name)));
+    .filter((one) => !one.offlineSatellites?.every((satellite) => findNamed(down, satellite)));
 }

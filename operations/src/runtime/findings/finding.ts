@@ -55,6 +55,8 @@ export interface Finding extends Waiting {
   workload?: string;
   /** The node that does not work, if the advice is to fix or replace it. */
   brokenNode?: string;
+  /** The LINSTOR satellites that are offline, if it follows from nothing else. */
+  offlineSatellites?: string[];
   /** Only if a node differs from the stack file, although no one has edited that file. */
   difference?: NodeDifference;
   /** Only for a change that was made outside of prox-ops. */

@@ -2,7 +2,7 @@ import { groupBy } from 'es-toolkit/array/groupBy';
 import type { LinstorResource } from '../../clients/linstor/types.js';
 import { listed } from '../../runtime/errors.js';
 import type { StorageKind } from '../../runtime/findings/causeKinds.js';
-import type { Finding, FindingWith } from '../../runtime/findings/finding.js';
+import type { FindingWith } from '../../runtime/findings/finding.js';
 import * as runbook from '../../runtime/findings/runbooks.js';
 import { person } from '../../runtime/findings/ways.js';
 import { counted, ended, named } from '../../runtime/words.js';
@@ -20,6 +20,7 @@ import {
 /* What is wrong with LINSTOR, each with its cure. The diagnosis names these causes, and the storage rule blocks on them. */
 
 type LinstorCause = FindingWith<'code' | 'message' | 'next' | 'cause'>;
+type About = Pick<LinstorCause, 'code' | 'object'>;
 
 const IF_NOT = '\nIf that does not help:';
 
@@ -65,9 +66,11 @@ export function replicaCauses({ nodes, resources }: Satellites, away: readonly s
   return [undefined, ...OF_REPLICAS].flatMap((row) => {
     const found = faulty.filter((replicas) => rowOf(replicas) === row).flatMap((replicas) => faults(replicas, away));
     if (found.length === 0) return [];
-    const [kind, , advice] = row ?? ['satellite offline', undefined, bringOnline(named(offline))];
     const what = `LINSTOR has ${counted(found.length, 'faulty replica')} (${listed(found, 8)})`;
-    return describe(kind, { code: 'linstor-faulty', object: `${found.length} LINSTOR resource(s)` }, what, advice);
+    const about = { code: 'linstor-faulty', object: `${found.length} LINSTOR resource(s)` } as const;
+    if (!row) return describeOffline(offline, about, what);
+    const [kind, , advice] = row;
+    return describe(kind, about, what, advice);
   });
 }
 
@@ -78,7 +81,7 @@ export function satelliteCauses(view: Satellites, away: readonly string[]): Lins
       const about = { code: 'linstor-satellite-unready', object: 'LINSTOR' } as const;
       return node.connection_status === 'ONLINE' || hasFlag(node, 'EVACUATE', 'EVICTED')
         ? describe('satellite flagged', about, `LINSTOR cannot use its ${found}`, removeFlags(node.name))
-        : describe('satellite offline', about, `LINSTOR cannot use its ${found}`, bringOnline(node.name));
+        : describeOffline([node.name], about, `LINSTOR cannot use its ${found}`);
     }),
   );
 }
@@ -106,21 +109,12 @@ export function removeFlags(node: string): string {
   return `Find out who set its flags, then remove them: linstor node restore ${node}`;
 }
 
-/** Whether the finding follows only from the offline satellite of this node. */
-export function followsFromSatellite({ next }: Finding, node: string): boolean {
-  return next?.text === bringOnline(node);
+function describeOffline(satellites: string[], about: About, what: string): LinstorCause {
+  const advice = `Start the machine of ${named(satellites)}, or repair its satellite pod.${IF_NOT} ${runbook.OFFLINE_SATELLITE}`;
+  return { ...describe('satellite offline', about, what, advice), offlineSatellites: satellites };
 }
 
-function bringOnline(nodes: string): string {
-  return `Start the machine of ${nodes}, or repair its satellite pod.${IF_NOT} ${runbook.OFFLINE_SATELLITE}`;
-}
-
-function describe(
-  kind: StorageKind,
-  about: Pick<LinstorCause, 'code' | 'object'>,
-  what: string,
-  advice: string,
-): LinstorCause {
+function describe(kind: StorageKind, about: About, what: string, advice: string): LinstorCause {
   return {
     ...about,
     severity: 'warning',

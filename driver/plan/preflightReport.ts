@@ -8,7 +8,6 @@ import { nextWindow, type NextWindow } from '../../config/releases/windows';
 import { clusterPorts } from '../engine/access/ports';
 import { NODE_READY_TYPE, type StateResource } from '../engine/state/state';
 import type { PlannedBatch } from './batches';
-import { withMigratedVm } from './drift/migratedVms';
 import { expectedDuration, type ExpectedDuration, SUCCESS } from './history';
 import { withWayToOtherHost } from './rules/leftDisks';
 import { machineReport } from './machines/report';
@@ -87,14 +86,12 @@ export async function askPreflight(
   const halfReplaced = plan.command === 'rollback' ? state.halfReplacedNodes() : [];
   const request = { ...preflightRequest(plan, config), halfReplaced };
   const input = { ...context, stack, plan, request, site, live: kubernetesIn(context), compared };
-  const found = findProblems({ ...snapshot, causes }, request, controlPlanes, (holder) => deps.processes.gone(holder), {
+  return findProblems({ ...snapshot, causes }, request, controlPlanes, (holder) => deps.processes.gone(holder), {
     results: await askRules(rules, input),
     interruptedVmIds: interruptedVms.map(({ vm }) => vm.vmId),
     withOldVm: state.halfReplacedNodes().filter((name) => state.ofNode(name).some(isJoin)),
     withWayToOtherHost: (found) => withWayToOtherHost(found, request.changes, state, site),
   });
-  const manualChanges = context.machines?.manualChanges ?? [];
-  return { ...found, findings: found.findings.map((one) => withMigratedVm(one, manualChanges)) };
 }
 
 async function askRules(rules: typeof RULES, input: Omit<RuleInput, 'nodes'>): Promise<RuleResult[]> {

@@ -5,7 +5,8 @@ import { distinctFindings, type Finding } from '../runtime/findings/finding.js';
 import { decideLosses } from '../runtime/findings/loss.js';
 import { valueOf } from '../runtime/read.js';
 import { DEAD_MACHINE } from '../runtime/findings/runbooks.js';
-import { aboutVm, concerns } from '../runtime/findings/subject.js';
+import { aboutHost, aboutVm, concerns } from '../runtime/findings/subject.js';
+import { person } from '../runtime/findings/ways.js';
 import { findNamed } from '../storage/linstor/rules.js';
 import { afterRescues, type RescueFacts } from './rescues.js';
 import type { PreflightRule, RuleResult } from './rule.js';
@@ -50,6 +51,8 @@ const STAGES: { eachRule: RuleStage[]; together: Stage[] } = {
     distinctFindings,
     // A VM was renamed in Proxmox. A rule only sees a stranger with the node's id, but the comparison knows how to undo it.
     withManualCauses,
+    // The VM of w1 was migrated, and its old host is off. The rule knows only that host, but the VM can stay where it runs.
+    withWayToStay,
     // The VM of w2 is stopped. The gates decide that this blocks the drain of w1, but not a new VM for w2.
     withCauses,
     // The host of w1 is offline, so its storage and its template seem to be gone, too. Only the host needs a repair.
@@ -96,6 +99,18 @@ function withManualCauses(findings: Finding[]): Finding[] {
     const change = changes[index];
     if (change && one.code) return { ...change, code: one.code, severity: one.severity };
     return changes.includes(one) ? [] : one;
+  });
+}
+
+function withWayToStay(findings: Finding[]): Finding[] {
+  return findings.map((one) => {
+    const migration = findings.find(({ node, difference }) => node === one.node && difference?.of === 'host');
+    const home = migration?.difference?.wanted;
+    if (one.code !== 'host-unavailable' || !migration || !home || !one.next || !concerns(one, aboutHost(home)))
+      return one;
+    const keep = migration.ways?.keep;
+    const next = keep ? person(`${keep.text}\nOtherwise, ${home} must work again. ${one.next.text}`) : one.next;
+    return { ...one, message: `${one.message} ${migration.message}`, next };
   });
 }
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { onlyOn } from '../storage/world';
 import { DEFAULT_SETTINGS } from '../../../operations/src/runtime/contract/settings';
 import { findProblems } from '../../../operations/src/preflight/findProblems';
+import type { Finding } from '../../../operations/src/runtime/findings/finding';
 import { valueOf } from '../../../operations/src/runtime/read';
 import {
   NODES,
@@ -15,6 +16,7 @@ import {
   CONTROL_PLANES,
   snapshotOf,
   KEEPS_DISK,
+  moveToSecondHost,
 } from '../support/preflight';
 import { addressOf, type World } from '../support/world';
 
@@ -308,6 +310,39 @@ describe('preflight of a rollout', () => {
 
   it('does not block a VM that was migrated to another host', async () => {
     assert.deepEqual(blockers(await preflight(world, [change(world, 'w1', { vmHost: 'pve2' })])), []);
+  });
+
+  it('offers a migrated VM to stay where it is, if its old host is offline', async () => {
+    moveToSecondHost(world, NODES);
+    world.proxmox.datacenter.hosts[0]!.online = false;
+    const migration: Finding = {
+      ...{ code: 'vm-moved', severity: 'warning', topic: 'proxmox', node: 'w1', object: 'host', message: 'Migrated.' },
+      difference: { node: 'w1', of: 'host', setting: 'host', found: 'pve2', wanted: 'pve1' },
+      ways: { keep: { text: 'Keep it.' }, undo: { text: 'Undo it.' } },
+    };
+    const request = { changes: [change(world, 'w1', { vmHost: 'pve2' })], prepare: [], settings: DEFAULT_SETTINGS };
+    const { findings } = findProblems(await snapshotOf(world), request, CONTROL_PLANES, undefined, {
+      results: [{ rule: { concerns: 'every run', passedBy: [], find: undefined }, findings: [migration] }],
+      interruptedVmIds: [],
+      withWayToOtherHost: (found) => found,
+    });
+    assertBlocks(findings, 'host-unavailable', 'Migrated.', 'Keep it.', 'Switch that host on');
+  });
+
+  it('does not advise to start the satellites of a batch that a run has left without VMs', async () => {
+    const out = ['w1', 'w2'];
+    for (const name of out) {
+      world.ready(name, false);
+      delete world.linstor.replica(`pvc-${name}`, name).state;
+      world.linstor.find(name).connection_status = 'OFFLINE';
+      world.proxmox.vms.delete(change(world, name).vmId);
+    }
+    const advice = async (halfReplaced: string[]) => {
+      const changes = halfReplaced.map((name) => change(world, name, { action: 'finish' }));
+      return (await preflight(world, changes, { halfReplaced })).map((one) => one.advice).join('\n');
+    };
+    assert.doesNotMatch(await advice(out), /Start the machine/);
+    assert.match(await advice(['w1']), /Start the machine of .*w2/);
   });
 
   it('reports Proxmox problems: host, VM, template, storage, cores, memory, bridge and PCI mapping', async () => {

@@ -22,7 +22,7 @@ import { whyWaiting } from '../../features/automation/waiting';
 import { projectFrom, type CommonOptions } from './options';
 import { textTable } from '../../show/table';
 import { editLines, rollLine, unreadText } from '../../plan/drift/differenceText';
-import { type Obstacles, obstaclesToEdits } from '../../plan/drift/obstacles';
+import { hinderedNodes } from '../../plan/drift/inTheWay';
 import { causeLines, warningLines } from '../../show/findings';
 import { leaseJson } from '../../show/json';
 import { StackView } from '../../engine/view';
@@ -117,7 +117,7 @@ export function statusText(status: StackStatus, situation: SituationFinding | un
     return [name, role, nodeText(current), current?.talos ?? '', release.talos, current?.kubelet ?? ''];
   });
   const table = textTable(['node', 'role', 'state', 'Talos', 'wanted', 'kubelet'], rows);
-  const { isIdle, blocked, warnings, next } = rollAdvice(status, situation);
+  const { isIdle, blocked, next } = rollAdvice(status, situation);
   const unnamed = status.manualChanges.filter(
     (one) => !one.cause && !causes.some((cause) => haveSameDifference(cause, one)),
   );
@@ -129,15 +129,13 @@ export function statusText(status: StackStatus, situation: SituationFinding | un
     ...staleLines(status, situation),
     ...(waiting === undefined ? [] : [waiting]),
     ...(isIdle ? warningLines(status.failedReleases) : []),
-    ...(blocked.length > 0
-      ? [...warningLines([...unnamed, ...warnings]), ...next]
-      : [...next, ...warningLines(unnamed)]),
+    ...(blocked.length > 0 ? [...warningLines(unnamed), ...next] : [...next, ...warningLines(unnamed)]),
     ...kept,
     rollout,
   ].join('\n');
 }
 
-interface RollAdvice extends Pick<Obstacles, 'warnings'> {
+interface RollAdvice {
   /** No run has a node out of service, and all nodes can be compared. */
   isIdle: boolean;
   /** The edited nodes that have an obstacle. The advice refers to the findings about them. */
@@ -150,9 +148,9 @@ interface RollAdvice extends Pick<Obstacles, 'warnings'> {
 export function rollAdvice(status: StackStatus, situation: SituationFinding | undefined): RollAdvice {
   const { state, edits, causes } = status;
   const isIdle = !situation && !state.lease?.holder && !causes.some(hidesNodes);
-  const { nodes: blocked = [], warnings = [] } = isIdle ? obstaclesToEdits(status) : {};
+  const blocked = isIdle ? hinderedNodes(status) : [];
   const next = isIdle && edits.length > 0 && !causes.some(stopsRollouts) ? [rollLine(edits, blocked)] : [];
-  return { isIdle, blocked, warnings, next };
+  return { isIdle, blocked, next };
 }
 
 /** With this cause, not all nodes can be compared with the stack file. */

@@ -15,7 +15,7 @@ import { RecordFile } from '../../features/rebuild/record';
 import { namesInProgress } from '../../rollout/common/namesInProgress';
 import { type Diagnosed, firstCause } from '@prox-ops/operations/diagnosis/cause';
 import { restoredText } from '@prox-ops/operations/diagnosis/quorum';
-import { causesOfUpgrade } from '../../plan/drift/compareNow';
+import { causesOfUnfinished } from '../../plan/drift/compareNow';
 import { causeLines } from '../../show/findings';
 import type { StackView } from '../../engine/view';
 import { diagnoseCluster } from '../../plan/drift/compare';
@@ -72,7 +72,7 @@ export async function readSituation(view: StackView, explains = true): Promise<S
     if (lease?.host !== undefined) return drainedHost(lease.host, lease);
     const unfinished = isAtWork ? undefined : halfRolled(namesInProgress(lease, state.halfReplacedNodes()));
     if (!unfinished) return undefined;
-    const causes = lease?.inProgress.some(({ installBoot }) => installBoot) ? await causesOfUpgrade(stack) : [];
+    const causes = lease?.inProgress.some(({ installBoot }) => installBoot) ? await causesOfUnfinished(stack) : [];
     // Another `roll` would not finish such a node.
     return {
       ...(causes.length > 0 ? { ...situation('half rolled', unfinished.found), causes } : unfinished),

@@ -10,8 +10,11 @@ export async function compareNow(view: StackView, what: Depth): Promise<Comparis
   return diagnoseCluster(view, what, await listNodes(await view.cluster(), leaseNamespace));
 }
 
-/** Why an upgrade cannot simply be run again. Empty if it can. */
-export async function causesOfUpgrade(stack: ReadableStack): Promise<Diagnosed[]> {
-  const { causes } = await diagnoseCluster(new StackView(stack));
-  return causes.filter(({ cause: { kind } }) => kind === 'release does not boot' || kind === 'release reverted');
+/** Why the change of a node that is out of service cannot simply be run again. Empty if it can. */
+export async function causesOfUnfinished(stack: ReadableStack): Promise<Diagnosed[]> {
+  const { causes, facts } = await diagnoseCluster(new StackView(stack));
+  const isOut = (name?: string): boolean => facts.nodes.some(({ member }) => member.name === name && member.isOut);
+  return causes.filter(({ cause: { kind, node } }) =>
+    kind === 'machine silent' ? isOut(node) : kind === 'release does not boot' || kind === 'release reverted',
+  );
 }

@@ -26,11 +26,19 @@ export async function readClusterFacts(
 ): Promise<DiagnosisFacts> {
   const { stack } = view;
   const isBetweenVms = planCluster(config).controlPlanes.length === 1 && savedEtcd(stack, config) !== undefined;
-  const members = membersOf(config, state, isBetweenVms);
+  const halfReplaced = state.halfReplacedNodes();
+  const readEvents = (): Promise<LoggedEvent[]> =>
+    planPorts(stack).readRecentEvents(stack.workspace.workDir, stack.name);
+  const events = halfReplaced.length > 0 ? await readEvents() : [];
+  const members = membersOf(config, state, isBetweenVms).map((member) => ({
+    ...member,
+    hasFailedBothReleases: halfReplaced.includes(member.name) && hasFailedBothReleases(events, member.name),
+  }));
   const installations = async (read: Lists): Promise<Map<string, string>> => {
-    const found = await readInstallations(stack, read);
+    const found =
+      'value' in read.kubernetes ? installationsInLease(stack, read.lease) : installationsIn(await readEvents());
     // These are getting a new VM.
-    for (const name of state.halfReplacedNodes()) found.delete(name);
+    for (const name of halfReplaced) found.delete(name);
     return found;
   };
   const settings = settingsOfSteps(stack, config);
@@ -73,6 +81,7 @@ function membersOf(config: StackConfig, state: StackState, isBetweenVms: boolean
       mayUseDhcp: dhcp || !configureNics || wanted?.nics.length === 0,
       nextAddress: wanted?.address,
       nextHost: wanted?.host,
+      nextStorage: wanted?.storage,
       isRemoved: wanted === undefined,
       isOut: halfReplaced.includes(name) || (isBetweenVms && role === 'controlplane'),
       isNew,
@@ -103,12 +112,9 @@ function etcdQuotaOf(state: StackState, members: Member[]): number | undefined {
 
 /**
  * The Talos release that an unfinished upgrade has installed, by node. It is empty where the version is not known. The lease has
- * it. Without the Kubernetes API, the event logs of this machine do.
+ * it. Without the Kubernetes API, the event logs of this machine do: see `installationsIn`.
  */
-async function readInstallations(stack: ReadableStack, lists: Lists): Promise<Map<string, string>> {
-  const { kubernetes, lease } = lists;
-  if (!('value' in kubernetes))
-    return installationsIn(await planPorts(stack).readRecentEvents(stack.workspace.workDir, stack.name));
+function installationsInLease(stack: ReadableStack, lease: Lists['lease']): Map<string, string> {
   const [own, other] = [clusterPorts(stack).deps.processes.self(), lease?.process];
   const isOwn = other?.host === own.host && other.pid === own.pid;
   // Another run still waits for the machine.
@@ -117,7 +123,7 @@ async function readInstallations(stack: ReadableStack, lists: Lists): Promise<Ma
   return new Map(begun.map(({ node, defaultEntry: entry }) => [node, entry && 'talos' in entry ? entry.talos : '']));
 }
 
-/** These outcomes leave an installation unfinished. */
+/** These outcomes leave a change unfinished. */
 const OPEN = ['unfinished', 'refused', 'locked'];
 
 /** @param events oldest first. */
@@ -136,4 +142,17 @@ function installationsIn(events: readonly LoggedEvent[]): Map<string, string> {
     if (to !== undefined && event.phase === 'change' && pulled.has(event.node)) installed.set(event.node, to);
   }
   return installed;
+}
+
+/** Whether a change and its rollback have both stopped at the first configuration of a new VM. @param events oldest first. */
+function hasFailedBothReleases(events: readonly LoggedEvent[], name: string): boolean {
+  const own = events.filter((event) => 'node' in event && event.node === name);
+  const wentBack = own.findLastIndex(({ type }) => type === 'rollback.started');
+  if (wentBack < 0) return false;
+  const [change, rollback] = [own.slice(0, wentBack), own.slice(wentBack)];
+  const endsUnconfigured = (part: LoggedEvent[]): boolean =>
+    part.findLast((event) => event.type === 'phase.started')?.phase === 'configure';
+  const outcomes = rollback.flatMap((event) => (event.type === 'node.finished' ? event.outcome : []));
+  const isLeftOpen = outcomes.length > 0 && outcomes.every((outcome) => OPEN.includes(outcome));
+  return isLeftOpen && endsUnconfigured(change) && endsUnconfigured(rollback);
 }

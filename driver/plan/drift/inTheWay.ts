@@ -1,4 +1,7 @@
 import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
+import { isHostOnline } from '@prox-ops/operations/clients/proxmox/inventory';
+import { mayStopChange } from '@prox-ops/operations/diagnosis/gates';
+import { valueOf } from '@prox-ops/operations/runtime/read';
 import { settingSubject } from '@prox-ops/operations/preflight/rules/proxmox/lostSettings';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { subjectOn } from '@prox-ops/operations/workloads/accepted';
@@ -63,6 +66,17 @@ export function findingsOfPlan(
       ...updated.filter(isTouchedMachine).map(({ node }) => node),
     ]),
   ];
+}
+
+/** The edited nodes whose update may be refused, for a command that makes no plan. */
+export function hinderedNodes({ edits, manualChanges, causes, facts }: Comparison): string[] {
+  const site = valueOf(facts.proxmox);
+  const mayBlock = ({ action, difference }: ManualChange): boolean =>
+    action === 'migrate'
+      ? site !== undefined && !isHostOnline(site, difference.wanted)
+      : action !== undefined && ACTIONS[action].outcome === 'blocks';
+  const hindered = [...causes.filter(mayStopChange), ...manualChanges.filter(mayBlock)].map(({ node }) => node);
+  return [...new Set(edits.map(({ node }) => node))].filter((node) => hindered.includes(node));
 }
 
 /** A message that only names two values does not say why they block. */

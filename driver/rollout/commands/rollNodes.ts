@@ -2,7 +2,7 @@ import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { changesSettings, isDrained } from '../../../config/planner/change';
 import { planNextBatch } from '../../plan/batches';
-import { causesOfUpgrade } from '../../plan/drift/compareNow';
+import { causesOfUnfinished } from '../../plan/drift/compareNow';
 import type { FullPlan } from '../../plan/readPlan';
 import type { PlannedNode } from '../../plan/rollPlan';
 import { ExitCode } from '../../run/exit';
@@ -15,7 +15,7 @@ import { afterSettings, outOfTime, stopped, type Result } from '../common/outcom
 import type { RollOptions } from '../common/update';
 import { changeBatch } from '../methods/changeBatch';
 import { readNamesInProgress } from '../methods/nodesInProgress';
-import { afterRollback, silentOnBothReleases } from '../methods/rollback';
+import { afterRollback } from '../methods/rollback';
 import type { Continuation } from './continuation';
 import { changeInOrder, toContinue } from './loop';
 
@@ -147,12 +147,12 @@ async function adviceAfter(
     return `The run stopped without changing ${names}. ${toContinue(options, 'roll')}`;
   if (failureIn(record) === 'rolled back') return afterRollback(options, batch);
   if (exitCode !== ExitCode.outOfService) return undefined;
-  // The diagnosis may fail for the same reason as the run.
   const isUpgrade = batch.some(({ action }) => action === 'upgrade');
-  const causes = isUpgrade ? await causesOfUpgrade(options.stack).catch(() => []) : [];
+  const hasGoneBack = options.log.events.some(({ type }) => type === 'rollback.started');
+  // The diagnosis may fail for the same reason as the run.
+  const causes = isUpgrade || hasGoneBack ? await causesOfUnfinished(options.stack).catch(() => []) : [];
   const next = causes.length > 0 ? causeLines(causes).join('\n') : `Fix the cause, then run ${continuation.command()}`;
-  const silent = batch.flatMap(({ name }) => silentOnBothReleases(options, name));
-  return [`The change of ${names} is not finished.`, ...silent, next].join(' ');
+  return `The change of ${names} is not finished. ${next}`;
 }
 
 function listOf(batch: PlannedNode[]): string {

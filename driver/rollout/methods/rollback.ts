@@ -1,7 +1,6 @@
 import { isWithoutApi } from '@prox-ops/operations/lifecycle/withoutApi';
 import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import { findOutsideCause, staysUnreachableAlone } from '@prox-ops/operations/node/ownFault';
-import { silentAddressIn } from '@prox-ops/operations/node/ownMachine';
 import { messageOf } from '@prox-ops/operations/runtime/errors';
 import type { Step } from '@prox-ops/operations/step/step';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
@@ -168,19 +167,6 @@ export async function rollBack(
   } else if (needsEntry || write) await giveUp();
   if (ending === 'restored') log.progress(`the node was not rolled back: it is healthy, and stays on ${from}`, name);
   return ending;
-}
-
-/** What to check if a node's new VM has stayed silent, and that of its rollback, too. Otherwise empty. */
-export function silentOnBothReleases({ log: { events } }: NodeUpdateOptions, name: string): string[] {
-  const [first, second] = events
-    .flatMap((event) => (event.type === 'node.finished' && event.node === name ? [silentAddressIn(event.message)] : []))
-    .slice(-2);
-  const hasGoneBack = events.some((event) => event.type === 'rollback.started' && event.node === name);
-  if (!hasGoneBack || first === undefined || first !== second) return [];
-  return [
-    `${name} has stayed silent on its previous release, too, so the release is not the cause. ` +
-      `Check that no other device has taken the address ${first}, and check the bridge and the VLAN of the VM.`,
-  ];
 }
 
 /** The final message of a run that has rolled back a node of this batch. */

@@ -1,10 +1,11 @@
 import { holds } from '../clients/kubernetesObjects.js';
-import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
+import { type ProxmoxSite, reservesDisks, type SiteStorage } from '../clients/proxmox/inventory.js';
 import type { EtcdStatus } from '../clients/talosOutput.js';
 import { hasLeader } from '../cluster/etcdView.js';
 import { pressuresOn } from '../cluster/nodes.js';
 import type { NodeDifference } from '../runtime/findings/difference.js';
 import { type UnreadFact, valueOf } from '../runtime/read.js';
+import { GIB } from '../runtime/sizes.js';
 import { leftoverSatellites, replicaCauses, satelliteCauses, silentController } from '../storage/linstor/causes.js';
 import { type Diagnosed, diagnosed, type NodeCause } from './cause.js';
 import { type ClusterKind, LAYERS, type NodeKind, type CauseKind } from '../runtime/findings/causeKinds.js';
@@ -145,6 +146,7 @@ function foundOn(node: NodeFacts, facts: DiagnosisFacts): NodeCause[] {
     ...(outage ? [outage] : []),
     ...inside,
   ];
+  if (kinds.length + obstacles.length === 0) return findHindrances(node, facts).map((kind) => ({ kind, node }));
   return [
     ...obstacles.map((obstacle) => ({
       kind: KIND_OF_OBSTACLE[obstacle.difference.of] ?? 'vm changed',
@@ -153,6 +155,24 @@ function foundOn(node: NodeFacts, facts: DiagnosisFacts): NodeCause[] {
     })),
     ...kinds.map((kind) => ({ kind, node })),
   ];
+}
+
+/** What only holds up the next change of a node. Any other cause of that node is more urgent. */
+function findHindrances({ member }: NodeFacts, facts: DiagnosisFacts): NodeKind[] {
+  const guest = guestOf(facts, member);
+  if (!guest?.running) return [];
+  const { storages = [] } = valueOf(facts.proxmox) ?? {};
+  const storage = storages.find(({ name, host }) => name === member.nextStorage && host === member.nextHost);
+  return [
+    ...(storage && isStorageFull(storage) ? (['storage full'] as const) : []),
+    // Every other lock is a manual change.
+    ...(guest.lock === 'backup' ? (['vm in backup'] as const) : []),
+  ];
+}
+
+/** A thin disk frees only what was written to it, and the waiting writes of the other VMs take that first. */
+function isStorageFull(storage: SiteStorage): boolean {
+  return storage.available && !reservesDisks(storage) && (storage.free ?? GIB) < GIB;
 }
 
 function hostOf({ member }: NodeFacts, facts: DiagnosisFacts): ProxmoxSite['hosts'][number] | undefined {
@@ -218,7 +238,7 @@ function inNode(node: NodeFacts, facts: DiagnosisFacts): NodeKind[] {
   if (awaitsControlPlane(facts, node)) return [];
   if (installed !== undefined && machine?.machine === 'silent' && !isReady(facts, member))
     return ['release does not boot'];
-  if (!member.isOut) return inMachine(node, facts);
+  if (!member.isOut || (member.hasFailedBothReleases && machine?.machine === 'silent')) return inMachine(node, facts);
   if (!installed || !isReady(facts, member)) return [];
   const { installBoot } = facts.lease?.inProgress.find((one) => one.node === member.name) ?? {};
   const { bootID, osImage = '' } = kubernetesNodeOf(facts, member)?.status?.nodeInfo ?? {};

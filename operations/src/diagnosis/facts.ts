@@ -26,12 +26,16 @@ export interface Member extends Pick<NodeTarget, 'name' | 'role' | 'address'>, D
   nextAddress?: string | undefined;
   /** Its host in the stack file. */
   nextHost?: string | undefined;
+  /** The storage of its system disk in the stack file. */
+  nextStorage?: string | undefined;
   /** The stack file no longer has it. */
   isRemoved?: boolean;
   /** A run has it out of service, so it need not run. */
   isOut?: boolean;
   /** Its first join is not recorded. It need not run either, unless it may be why the Kubernetes API is down. */
   isNew?: boolean;
+  /** Its new VM has never taken its configuration, and neither has the VM of its rollback. */
+  hasFailedBothReleases?: boolean;
   /** A plan has found that its VM no longer exists. For a caller without `vm`. */
   isGone?: boolean;
   /** Only Kubernetes knows it: neither the state nor the stack file does. */

@@ -96,7 +96,10 @@ export const GATES: Record<CauseKind, Gate> = {
   'host lost': GONE,
   'host offline': OUT_OF_REACH,
   'host silent': { ...ON_UNREACHABLE_HOST, own: ['reboot', 'rollback', 'host drain'] },
+  'storage full': { lacks: ['new vm'] },
   'vm changed': { own: ['reboot', 'start'] },
+  // The steps wait for its end.
+  'vm in backup': {},
   'disk changed': { own: ['reboot', 'start'] },
   // Its next VM would be given that disk.
   'disk lost': { own: ['reboot', 'start'], lacks: ['machine', 'new vm'] },
@@ -155,6 +158,11 @@ export const GATES: Record<CauseKind, Gate> = {
 export function stopsRollouts({ cause }: Diagnosed): boolean {
   const { all = [], stopsDrains = false } = GATES[cause.kind];
   return stopsDrains || all.includes('roll');
+}
+
+/** Whether `roll` may be refused for its node. That depends on the method, which only a plan knows. */
+export function mayStopChange({ cause }: Diagnosed): boolean {
+  return GATES[cause.kind].lacks !== undefined;
 }
 
 /** A change of one node. A command that has not read its plan yet knows only the name. */
@@ -301,7 +309,8 @@ export function causeFindings(
 
 /** Any finding about the same thing repeats a warning. To repeat a blocker, it must have its code, too. */
 function repeats(ofRule: Finding, ofGate: Finding): boolean {
-  const { cause, severity, code } = ofGate;
+  const { cause, severity, code, node, object } = ofGate;
+  if (node !== undefined && ofRule.node === node && ofRule.code === code && ofRule.object === object) return true;
   const hasSameCause = ofRule.cause?.kind === cause?.kind && ofRule.cause?.node === cause?.node;
   return (hasSameCause || haveSameDifference(ofRule, ofGate)) && (severity === 'warning' || ofRule.code === code);
 }

@@ -213,8 +213,8 @@ async function readVm({ proxmox }: Clients, facts: DiagnosisFacts, member: Membe
 /** A request to a machine that is off takes until its timeout, and another machine may have its address. */
 function mayRun(facts: DiagnosisFacts, { member, vm, installed, reportedAddress }: NodeFacts): boolean {
   const site = valueOf(facts.proxmox);
-  if ((member.isOut && (installed ?? reportedAddress) === undefined) || member.isGone || member.address === '')
-    return false;
+  const hasSuspicion = (installed ?? reportedAddress) !== undefined || member.hasFailedBothReleases === true;
+  if ((member.isOut && !hasSuspicion) || member.isGone || member.address === '') return false;
   if (!site || !member.vm) return true;
   if (isHostOnline(site, guestOf(facts, member)?.host ?? member.vm.host))
     return guestOf(facts, member)?.running === true && !isPaused(valueOf(vm));

@@ -10,9 +10,10 @@ export type OutsideKind = (typeof OUTSIDE_KINDS)[number];
 
 export type NodeKind =
   | `host ${'changed' | 'statistics' | 'removed' | 'lost' | 'offline' | 'silent'}`
-  | `vm ${'changed' | 'missing' | 'paused' | 'hibernates' | 'stopped'}`
+  | `vm ${'changed' | 'missing' | 'paused' | 'hibernates' | 'stopped' | 'in backup'}`
   | `disk ${'changed' | 'lost'}`
   | `${'storage' | 'volume'} unavailable`
+  | 'storage full'
   | 'etcd too old'
   | `release ${'does not boot' | 'reverted'}`
   | 'other address'

@@ -121,6 +121,7 @@ export const CURES: Record<string, RegExp> = {
   'state outdated': /Use the folder that changed it/,
   'host statistics': /systemctl restart pvestatd/,
   'host silent': /Check the network between the hosts/,
+  'storage full': /Free some space/,
   'other address': /Set the address of \w+ back to /,
   'other authorities': /npx prox-ops secrets accept/,
   'no gateway': /Bring the gateway back/,

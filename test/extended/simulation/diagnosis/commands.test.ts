@@ -65,6 +65,8 @@ const REFUSING: Partial<Record<CauseKind, string[]>> = {
   'no third vote': DRAINING,
   'host statistics': [],
   'host silent': [],
+  'storage full': [],
+  'vm in backup': [],
   'volume unavailable': [],
   'etcd nearly full': [],
   'satellite leftover': [],

@@ -74,5 +74,6 @@ describe('the first advice', function () {
     assert.equal(exitCode, 4, printed);
     assert.match(printed, /rolling back/);
     assert.match(output, /the release is not the cause\. Check that no other device has taken the address 127\./);
+    assert.match(await day.status(), /the release is not the cause\. Check that no other device has taken/);
   });
 });

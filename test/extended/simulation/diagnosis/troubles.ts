@@ -280,6 +280,13 @@ export const TROUBLES: Record<CauseKind, Trouble> = {
   'host lost': onHosts('killHost', 'removeHost', 'removeHostFolder'),
   'host offline': onHosts('killHost'),
   'host silent': { ...withHosts({ online: false }), only: 'up' },
+  'storage full': {
+    node: 'w2',
+    ...withSite(({ storages }, nodes) => ({
+      storages: storages.map((one) => (hostsOf(nodes).includes(one.host) ? { ...one, free: 0 } : one)),
+    })),
+  },
+  'vm in backup': inProxmox('w2', 'qm set ID --lock backup'),
   'vm changed': inProxmox('w2', 'qm stop ID', 'qm set ID --lock migrate'),
   'disk changed': {
     node: 'w2',

@@ -1,8 +1,6 @@
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { namespacedName, type KubeObject } from '@prox-ops/operations/clients/kubernetesObjects';
 import { listIfAllowed } from '@prox-ops/operations/clients/listIfAllowed';
-import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
-import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
@@ -10,7 +8,7 @@ import { listed, onError } from '@prox-ops/operations/runtime/errors';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findings/finding';
 import { howToAccept } from '@prox-ops/operations/runtime/findings/remedy';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
-import { liveOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import type { VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { subjectOn } from '@prox-ops/operations/workloads/accepted';
 import semver from 'semver';
 import { patchesOf } from '../../../config/nodes/bootConfiguration';
@@ -18,8 +16,7 @@ import { hasPredictableNames, isPredictableName, namesNic, PREDICTABLE_NAMES } f
 import type { NodePlan } from '../../../config/plan';
 import { listOf, mapping, valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
-import { NODE_READY_TYPE, VM_TYPE, type StackState } from '../../engine/state/state';
-import { inputsOf } from '../../engine/vms/appliedVm';
+import type { Sides } from '../drift/sides';
 import { macsOf } from './compare';
 import { mainDocument } from './documents';
 import { withRetry } from '@prox-ops/operations/node/unlessDown';
@@ -31,8 +28,6 @@ const { blocker, warning } = findingsAbout('node');
 export interface NicSources {
   config: StackConfig;
   causes?: Diagnosed[] | undefined;
-  state: Pick<StackState, 'ofNode'>;
-  proxmox: Pick<ProxmoxClient, 'vm'>;
   talos: Pick<TalosCli, 'links' | 'specs' | 'version' | 'machineConfiguration'>;
   /** Called only if a NIC gets another name. */
   kubernetes: () => Promise<Kubernetes>;
@@ -56,15 +51,17 @@ interface LostName {
  * Blocks a change after which a NIC has another name, if a patch or a NetworkAttachmentDefinition uses its current one.
  * Call it only for a node that is Ready.
  */
-export async function renamedNics(sources: NicSources, planned: NodePlan, change: NicChange): Promise<Finding[]> {
+export async function renamedNics(sources: NicSources, sides: Sides, change: NicChange): Promise<Finding[]> {
   if (change.image === undefined && !change.devices) return [];
   // The stack file may have the address of its next VM.
-  const { address } = (inputsOf(sources.state, planned.name, NODE_READY_TYPE)?.['node'] ?? planned) as NodePlan;
-  const node = { ...planned, address };
-  const gone = await goneNames(sources, node, change).catch(
-    onError([TalosError, UnexpectedOutput, ProxmoxError], ({ message }) => message),
+  const node = { ...sides.wanted, address: sides.recorded.node.address };
+  const { options, vmTrouble } = sides.live;
+  const unknown = (why: string): Finding[] => unanswered(sources, node.name, 'whether a NIC would lose its name', why);
+  if (!options) return vmTrouble === undefined ? [] : unknown(vmTrouble);
+  const gone = await goneNames(sources, node, options, change).catch(
+    onError([TalosError, UnexpectedOutput], ({ message }) => message),
   );
-  if (typeof gone === 'string') return unanswered(sources, node.name, 'whether a NIC would lose its name', gone);
+  if (typeof gone === 'string') return unknown(gone);
   if (gone.size === 0) return [];
   const texts = await textsOf(sources, node);
   return [...gone].flatMap(([name, { because, toKeep }]): Finding[] => {
@@ -87,11 +84,12 @@ export async function renamedNics(sources: NicSources, planned: NodePlan, change
   });
 }
 
-async function goneNames(sources: NicSources, node: NodePlan, change: NicChange): Promise<Map<string, LostName>> {
-  const known = sources.state.ofNode(node.name).find(({ type }) => type === VM_TYPE);
-  const vm = known && (await sources.proxmox.vm(Number(known.inputs['vmId'])));
-  if (!vm?.config) return new Map();
-  const options = liveOptions(vm.config, vm.vmid);
+async function goneNames(
+  sources: NicSources,
+  node: NodePlan,
+  options: VmOptions,
+  change: NicChange,
+): Promise<Map<string, LostName>> {
   const macs = macsOf(options);
   // A VLAN, a bond and a bridge have the MAC of their NIC.
   const nics = (await withRetry(() => sources.talos.links(node.address))).filter(

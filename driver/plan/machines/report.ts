@@ -37,7 +37,7 @@ import { differencesFromPeers } from './peers';
 import { configurationsOf, NEW_SCHEMATIC, withPlaintexts } from './render';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { unanswered } from '../unanswered';
-import { proxmoxOf, talosIn } from '../../engine/access/clients';
+import { talosIn } from '../../engine/access/clients';
 import type { Sides } from '../drift/sides';
 import { readImage } from './image';
 
@@ -49,7 +49,7 @@ interface MachineReport {
 export type ComparedPlan = Pick<RollPlan, 'nodes' | 'prepare'> &
   Partial<Pick<RollPlan, 'remaining' | 'refused' | 'manualChanges'>>;
 
-interface ReportSources extends ComparisonSources, Omit<NicSources, 'config' | 'state'> {
+interface ReportSources extends ComparisonSources, NicSources {
   nextConfiguration: (node: NodePlan) => Promise<string>;
 }
 
@@ -123,7 +123,7 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
       const lost = lostSettingFindings({ node, topic }, compared[of], nodes, stepSettings(config), waysOfDrift);
       report.findings.push(...lost.map((one): Finding => (mayBlock ? one : { ...one, severity: 'warning' })));
     }
-    const renamed = isReady ? await renamedNics(sources, planned, nicChange(entries, gets)) : [];
+    const renamed = sides && isReady ? await renamedNics(sources, sides, nicChange(entries, gets)) : [];
     report.findings.push(...renamed.map((one): Finding => (isOut ? { ...one, severity: 'warning' } : one)));
     const failure = reading.unread ?? reading.unreadVm;
     if (failure !== undefined && isReady && mayBlock)
@@ -177,11 +177,10 @@ async function sourcesOf(
     const isNew = prepare.some((one) => one.type === SCHEMATIC_TYPE && one.name === `schematic-${variant}`);
     return render(name, isNew && installer === undefined ? { schematic: NEW_SCHEMATIC } : {});
   };
-  const proxmox = await proxmoxOf(stack, config);
   const kubernetes: NicSources['kubernetes'] = () => connectKubernetes(stack, config);
   const schematicText: ComparisonSources['schematicText'] = (id) => schematicTextOf(state, id);
   const encrypted = [...plaintexts.values()];
-  return { config, state, causes, proxmox, talos, kubernetes, nextConfiguration, schematicText, encrypted };
+  return { config, state, causes, talos, kubernetes, nextConfiguration, schematicText, encrypted };
 }
 
 /** Why the machine or the VM of a node was not read. */

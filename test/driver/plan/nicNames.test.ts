@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { TalosError } from '@prox-ops/operations/clients/talos';
+import { liveOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { stringify } from 'yaml';
 import { configWarnings } from '../../../config/advice/advice';
 import { hasPredictableNames } from '../../../config/values/nicNames';
 import { planCluster } from '../../../config/plan';
 import { inspectConfig, validate } from '../../../config/validate';
-import { VM_TYPE } from '../../../driver/engine/state/state';
+import type { Sides } from '../../../driver/plan/drift/sides';
 import { renamedNics, type NicChange, type NicSources } from '../../../driver/plan/machines/nicNames';
 import { smallStack } from '../../support/small-stack';
 
@@ -51,10 +52,6 @@ async function findings(change: NicChange, given: Case): Promise<string> {
   const nics = Object.fromEntries(MACS.map((mac, index) => [`net${index}`, `virtio=${mac},bridge=vmbr0`]));
   const sources: NicSources = {
     config,
-    state: { ofNode: () => [{ urn: '', type: VM_TYPE, inputs: { vmId: 101 } }] },
-    proxmox: {
-      vm: (vmid) => Promise.resolve({ vmid, name: 'c1', host: '', uuid: '', config: { machine: 'q35', ...nics } }),
-    },
     talos: {
       links: () =>
         given.isSilent
@@ -66,7 +63,13 @@ async function findings(change: NicChange, given: Case): Promise<string> {
     },
     kubernetes: () => Promise.resolve({ list: () => Promise.resolve([attachment]) } as unknown as Kubernetes),
   };
-  const found = await renamedNics(sources, planCluster(config).first, change);
+  const wanted = planCluster(config).first;
+  const sides = {
+    wanted,
+    recorded: { node: wanted },
+    live: { options: liveOptions({ machine: 'q35', ...nics }, 101) },
+  };
+  const found = await renamedNics(sources, sides as unknown as Sides, change);
   for (const { code } of found) assert.equal(code, given.isSilent ? 'check-unanswered' : 'nic-renamed');
   return found
     .map(({ severity, message, next }) => `${severity}: ${message} ${next?.text ?? 'nothing to do'}`)

@@ -10,7 +10,6 @@ import { groupedBy } from '../run/format';
 import { clusterPorts } from '../engine/access/ports';
 import { type Comparison, differencesIn, type WithValues } from './drift/compare';
 import { compareNow } from './drift/compareNow';
-import { planPorts } from './ports';
 import { failedReleaseFindings } from './rules/failedReleases';
 import type { StackView } from '../engine/view';
 
@@ -40,9 +39,7 @@ export async function stackStatus(view: StackView): Promise<StackStatus & WithVa
   const state = { ...cluster, ...(replicas && { faulty: faults(replicas) }) };
   const kept = nodes.filter(({ slot }) => slot !== config.releases.active).map(({ name }) => name);
   const outdated = differencesIn(compared).flatMap(({ of, node }) => (of === 'release' ? node : []));
-  const failed =
-    outdated.length > 0 ? await planPorts(stack).readFailedReleases(stack.workspace.workDir, stack.name) : [];
-  const failedReleases = failedReleaseFindings(failed, outdated, config);
+  const failedReleases = await failedReleaseFindings(stack, outdated, config);
   return { ...compared, nodes, state, kept, held: heldNodes(config), failedReleases };
 }
 

@@ -1,9 +1,8 @@
-import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
-import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
+import { isHostOnline, type ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { readConfig } from '@prox-ops/operations/clients/proxmox/reads';
 import { readStorageEntries, type StorageEntry, storageOfVolume } from '@prox-ops/operations/clients/proxmox/volumes';
-import { ATTACHED, fileIn } from '@prox-ops/operations/dataDisk/holder';
+import { type Api, ATTACHED, fileIn } from '@prox-ops/operations/dataDisk/holder';
 import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
 import { hostProblems, OTHER_TEMPLATE_IDS } from '@prox-ops/operations/preflight/rules/proxmox/proxmox';
 import { lacksDisk, templateRemoval } from '@prox-ops/operations/preflight/rules/proxmox/template';
@@ -20,19 +19,19 @@ import { ownerByTag } from '@prox-ops/operations/clients/proxmox/ownershipTag';
 import { hasOwnershipTag, ownerIn } from '../../engine/state/owner';
 import { settingOwnershipTag } from './tags';
 
-type Proxmox = Pick<ProxmoxClient, 'writer'>;
+type Template = { vmId: number; name: string; host: string };
 
 /**
  * What was done to the templates, storages, bridges and mappings that the nodes use. The preflight of a plan asks the same
  * for the next VMs. If Proxmox does not answer, the nodes count as not compared already.
  */
 export async function manualHostPartChanges(
-  proxmox: Proxmox,
+  { writer: api }: { writer: Api },
   state: Pick<StackState, 'resources'>,
   site: ProxmoxSite,
   all: Sides[],
 ): Promise<ManualChange[]> {
-  const storages = await readStorageEntries(proxmox.writer).catch(ignoreProxmoxError);
+  const storages = await readStorageEntries(api).catch(ignoreProxmoxError);
   if (!storages) return [];
   const nodes = all.filter(({ isOut, recorded }) => !isOut && !recorded.node.metal);
   const templates = state.resources().filter(({ type, inputs }) => type === VM_TYPE && inputs['template'] === true);
@@ -40,12 +39,11 @@ export async function manualHostPartChanges(
   const ofTemplates = templates.map(async ({ inputs }) => {
     const template = { vmId: Number(inputs['vmId']), name: String(inputs['name']), host: String(inputs['nodeName']) };
     const user = nodes.find(({ wanted }) => wanted.templateVmId === template.vmId && wanted.host === template.host);
-    const changes =
-      (user && (await ofTemplate(proxmox, site, user.wanted.name, template).catch(ignoreProxmoxError))) ?? [];
+    const changes = (user && (await ofTemplate(api, site, user.wanted.name, template).catch(ignoreProxmoxError))) ?? [];
     // The template of the previous release has no user, but a later upgrade deletes it.
     const node = (user ?? nodes[0])?.wanted.name;
     if (changes.length > 0 || node === undefined || owner === undefined || !hasOwnershipTag({ inputs })) return changes;
-    return (await unrecognized(proxmox, site, node, template, owner).catch(ignoreProxmoxError)) ?? [];
+    return (await unrecognized(api, site, node, template, owner).catch(ignoreProxmoxError)) ?? [];
   });
   return [
     ...nodes.flatMap((sides) => [...ofStorages(sides, storages), ...ofDevices(sides, site)]),
@@ -106,15 +104,15 @@ function ofDevices({ wanted: { name: node }, live: { row, options = {} } }: Side
  * No machine can prove that a template is ours, and another stack gives its templates the same names. So a person decides about its tag.
  */
 async function unrecognized(
-  proxmox: Proxmox,
-  { guests, hosts }: ProxmoxSite,
+  api: Api,
+  site: ProxmoxSite,
   node: string,
-  { vmId, name, host }: { vmId: number; name: string; host: string },
+  { vmId, name, host }: Template,
   owner: string,
 ): Promise<ManualChange[]> {
-  const isListed = guests.some((guest) => guest.vmid === vmId && guest.host === host);
-  if (!isListed || !hosts.some((one) => one.name === host && one.online)) return [];
-  const config = await readConfig(proxmox.writer, { vmId, host });
+  const isListed = site.guests.some((guest) => guest.vmid === vmId && guest.host === host);
+  if (!isListed || !isHostOnline(site, host)) return [];
+  const config = await readConfig(api, { vmId, host });
   const byTag = ownerByTag(tagsIn(config.tags), owner, vmId);
   if (byTag === 'ours' && config.name !== name && looksLikeOurs({ kind: 'template', vmId }, config)) {
     const renamed = `The template ${vmId} (${name}) was renamed to ${config.name}, so the upgrade that replaces it will be blocked.`;
@@ -129,24 +127,19 @@ async function unrecognized(
   return [changeBy('options', { node, of: 'site', setting: `template ${vmId}` }, message, { undo })];
 }
 
-async function ofTemplate(
-  proxmox: Proxmox,
-  { guests, hosts }: ProxmoxSite,
-  node: string,
-  template: { vmId: number; name: string; host: string },
-): Promise<ManualChange[]> {
+async function ofTemplate(api: Api, site: ProxmoxSite, node: string, template: Template): Promise<ManualChange[]> {
   const { vmId, name, host } = template;
+  const about = { node, of: 'site', setting: `template ${vmId}` } as const;
   const change = (action: ActionId, what: string, undo: WayOut): ManualChange[] => {
     const message = `The nodes on ${host} cannot get a new VM, because their template ${vmId} (${name}) ${what}.`;
-    return [changeBy(action, { node, of: 'site', setting: `template ${vmId}` }, message, { undo })];
+    return [changeBy(action, about, message, { undo })];
   };
-  const guest = guests.find(({ vmid }) => vmid === vmId);
-  const isOnline = (one: string): boolean => hosts.some((known) => known.name === one && known.online);
-  if (!isOnline(host) || !isOnline(guest?.host ?? host)) return [];
+  const guest = site.guests.find(({ vmid }) => vmid === vmId);
+  if (!isHostOnline(site, host) || !isHostOnline(site, guest?.host ?? host)) return [];
   const create = command('create it again', 'roll');
   if (!guest) return change('template-delete', 'was deleted', create);
   if (!looksLikeOurs({ kind: 'template', vmId, name }, guest)) {
-    const config = await readConfig(proxmox.writer, { ...guest, vmId });
+    const config = await readConfig(api, { ...guest, vmId });
     if (looksLikeOurs({ kind: 'template', vmId, name, isHalfMade: true }, config))
       return change('template-delete', 'is incomplete', create);
     const isOurs = guest.template && tagsIn(config.tags).includes('prox-ops');
@@ -161,15 +154,11 @@ async function ofTemplate(
     const back = onHost('migrate it back', guest.host, ['qm', 'migrate', vmId, host]);
     return change('template-migrate', `was migrated to ${guest.host}`, back);
   }
-  if (await lacksDisk(proxmox.writer, template))
-    return change('template-disk', 'has lost its disk', templateRemoval(template));
-  const unused = Object.keys(await readConfig(proxmox.writer, template)).filter((key) => /^unused\d+$/.test(key));
-  return unused.map((key) =>
-    changeBy(
-      'template-unused-disk',
-      { node, of: 'site', setting: `template ${vmId}` },
-      `The template ${vmId} (${name}) cannot be replaced or deleted, because its disk ${key} may hold data.`,
-      { undo: person('Give that disk to another VM (Disk Action, Reassign Owner).') },
-    ),
-  );
+  if (await lacksDisk(api, template)) return change('template-disk', 'has lost its disk', templateRemoval(template));
+  const unused = Object.keys(await readConfig(api, template)).filter((key) => /^unused\d+$/.test(key));
+  return unused.map((key) => {
+    const message = `The template ${vmId} (${name}) cannot be replaced or deleted, because its disk ${key} may hold data.`;
+    const undo = person('Give that disk to another VM (Disk Action, Reassign Owner).');
+    return changeBy('template-unused-disk', about, message, { undo });
+  });
 }

@@ -3,7 +3,7 @@ import { ended } from '@prox-ops/operations/runtime/words';
 import { imageKeyOf, ownImageOf } from '../../../config/nodes/images';
 import { patchLayers } from '../../../config/machines/machinePatches';
 import { asClones } from '../../../config/machines/platform';
-import { installerImage, planCluster, type ClusterPlan } from '../../../config/plan';
+import { installerImage, planCluster } from '../../../config/plan';
 import { expandPatches, patchLists } from '../../../config/reading/expand';
 import { noteDecrypted } from '../../../config/reading/sops';
 import { mapping, valueAt } from '../../../config/reading/values';
@@ -43,15 +43,19 @@ export function configurationsOf(
 ): NextConfiguration {
   let sources: Promise<[Plaintexts, string]> | undefined;
   // Planned once, because that takes longer with every node.
-  let planned: Planned | undefined;
+  let renderNode: Renderer | undefined;
   return async (name, { schematic, ...release } = {}) => {
     sources ??= Promise.all([known ?? nestedSecrets(stack), clusterSecrets(stack, config, state)]);
     const [plaintexts, secrets] = await sources;
     const node = config.nodes[name];
     const own = node && ownImageOf(config, imageKeyOf(config, node));
     const id = schematic ?? own?.installer ?? wantedSchematics(state)[node?.variant ?? ''];
-    planned ??= withPlan(asClones(withPlaintexts(config, plaintexts), clonedNodes(state, config)));
-    return renderPlanned(planned, name, secrets, id, release, renderPorts(stack));
+    renderNode ??= rendererOf(
+      asClones(withPlaintexts(config, plaintexts), clonedNodes(state, config)),
+      secrets,
+      renderPorts(stack),
+    );
+    return renderNode(name, id, release);
   };
 }
 
@@ -75,51 +79,40 @@ export const NEW_SCHEMATIC = 'new-schematic';
  * @param config with its plaintexts. @param secrets text of the cluster's secrets.yaml. @throws Blocked.
  */
 export function render(config: StackConfig, name: string, secrets: string, schematic?: string): Promise<string> {
-  return renderPlanned(withPlan(config), name, secrets, schematic);
+  return rendererOf(config, secrets, { renderMachine })(name, schematic);
 }
 
-interface Planned {
-  config: StackConfig;
-  plan: ClusterPlan;
-}
+type Renderer = (name: string, schematic?: string, release?: KeptRelease) => Promise<string>;
 
-function withPlan(config: StackConfig): Planned {
-  return { config, plan: planCluster(config) };
-}
-
-async function renderPlanned(
-  { config, plan }: Planned,
-  name: string,
-  secrets: string,
-  schematic = NEW_SCHEMATIC,
-  { kubelet, controlPlane, ...release }: KeptRelease = {},
-  ports: RenderPorts = { renderMachine },
-): Promise<string> {
-  const planned = plan.nodes.find((one) => one.name === name);
-  if (!planned) throw new Error(`The stack file has no node ${name}.`);
-  const node = {
-    ...planned,
-    release: { ...planned.release, ...release },
-    ...(kubelet && { kubelet }),
-    ...(controlPlane && { inPlace: { controlPlane } }),
+function rendererOf(config: StackConfig, secrets: string, ports: RenderPorts): Renderer {
+  const plan = planCluster(config);
+  return async (name, schematic = NEW_SCHEMATIC, { kubelet, controlPlane, ...release } = {}) => {
+    const planned = plan.nodes.find((one) => one.name === name);
+    if (!planned) throw new Error(`The stack file has no node ${name}.`);
+    const node = {
+      ...planned,
+      release: { ...planned.release, ...release },
+      ...(kubelet && { kubelet }),
+      ...(controlPlane && { inPlace: { controlPlane } }),
+    };
+    try {
+      return await ports.renderMachine(
+        config,
+        node,
+        secrets,
+        patchLayers(config, node, installerImage(config, schematic, node.release.talos, node)),
+        { endpoint: plan.endpoint },
+      );
+    } catch (error) {
+      if (!(error instanceof TalosRefusal)) throw error;
+      // Further lines quote the patch.
+      const [reason] = error.message.replace(/^generating .*\n/, '').split('\n');
+      throw new Blocked(
+        `talosctl cannot render the machine configuration of ${name}: ${ended(reason ?? '')}\n` +
+          'Set PROX_OPS_TALOSCTL to a talosctl of the Talos release that the node runs.',
+      );
+    }
   };
-  try {
-    return await ports.renderMachine(
-      config,
-      node,
-      secrets,
-      patchLayers(config, node, installerImage(config, schematic, node.release.talos, node)),
-      { endpoint: plan.endpoint },
-    );
-  } catch (error) {
-    if (!(error instanceof TalosRefusal)) throw error;
-    // Further lines quote the patch.
-    const [reason] = error.message.replace(/^generating .*\n/, '').split('\n');
-    throw new Blocked(
-      `talosctl cannot render the machine configuration of ${name}: ${ended(reason ?? '')}\n` +
-        'Set PROX_OPS_TALOSCTL to a talosctl of the Talos release that the node runs.',
-    );
-  }
 }
 
 /** The configuration as the program gets it. @throws Blocked if a patch that is encrypted as a whole is none. */

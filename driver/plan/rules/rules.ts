@@ -58,6 +58,7 @@ const WHOLE_STACK: PreflightRule['commands'] = ['roll', 'up'];
 
 const followsStackFile = ({ ignoresStackFile }: NodeChange): boolean => !ignoresStackFile;
 const deletesVm = (change: NodeChange): boolean => !change.metal && (replacesVm(change) || change.action === 'remove');
+const restartsMachine = ({ action }: NodeChange): boolean => ['upgrade', 'reboot', 'restart'].includes(action);
 
 export const RULES: DriverRule[] = [
   // The other commands name the holder of the lock when they take it.
@@ -105,11 +106,9 @@ export const RULES: DriverRule[] = [
     concerns: followsStackFile,
     commands: ['roll'],
     passedBy: [],
-    find: async ({ stack, nodes, config }) => {
+    find: ({ stack, nodes, config }) => {
       const outdated = nodes.flatMap(({ name, ran }) => (ran ? name : []));
-      if (outdated.length === 0) return [];
-      const failed = await planPorts(stack).readFailedReleases(stack.workspace.workDir, stack.name);
-      return failedReleaseFindings(failed, outdated, config);
+      return failedReleaseFindings(stack, outdated, config);
     },
   },
   {
@@ -178,15 +177,7 @@ export const RULES: DriverRule[] = [
         : [],
   },
   { concerns: replacesVm, passedBy: [], find: ({ config, nodes }) => kubeSpanFindings(config, nodes) },
-  {
-    concerns: ({ action }) => ['upgrade', 'reboot', 'restart'].includes(action),
-    passedBy: [],
-    find: ({ request, machines }) =>
-      [...new Set(request.changes.map(({ name }) => name))].flatMap((node) => {
-        const { row, config } = machines?.sides.get(node)?.live ?? {};
-        return row && config ? bootMediumFindings({ node, vmId: row.vmid, host: row.node, config }) : [];
-      }),
-  },
+  { concerns: restartsMachine, passedBy: [], find: bootMediumFindings },
   {
     concerns: 'every run',
     commands: [...WHOLE_STACK, 'reboot', 'rollback'],

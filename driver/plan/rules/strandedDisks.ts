@@ -1,5 +1,5 @@
 import { keyOf } from '@prox-ops/operations/clients/diskSlots';
-import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
+import { isHostOnline, type ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import { readStorages, readVolumes, type VolumeRow } from '@prox-ops/operations/clients/proxmox/reads';
 import type { Api } from '@prox-ops/operations/dataDisk/holder';
 import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
@@ -34,7 +34,7 @@ export async function strandedDiskFindings(
   for (const { name, vmHost = '', vmId } of lost) {
     const next = planned.find((one) => one.name === name);
     // A next host that is missing or off has its own finding.
-    if (!next?.dataDisks.length || !site.hosts.some((host) => host.name === next.host && host.online)) continue;
+    if (!next?.dataDisks.length || !isHostOnline(site, next.host)) continue;
     const vm = lastVm(state, name);
     const oldVmId = Number(vm['vmId'] ?? vmId);
     const { shared, unread } = await sharedVolumes(api, next.host);

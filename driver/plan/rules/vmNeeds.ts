@@ -1,25 +1,32 @@
+import { readFirewall } from '@prox-ops/operations/clients/proxmox/firewall';
+import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
+import type { Memberships } from '@prox-ops/operations/clients/proxmox/memberships';
+import type { Reader } from '@prox-ops/operations/clients/proxmox/reads';
 import { isUnbuilt, waitsForCluster } from '@prox-ops/operations/preflight/action';
 import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
 import { cephBeforeDelete } from '@prox-ops/operations/preflight/rules/storage/hostCeph';
 import { hasTemplate, templateDiskFindings } from '@prox-ops/operations/preflight/rules/proxmox/template';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findings/finding';
+import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { ended } from '@prox-ops/operations/runtime/words';
-import { planCluster } from '../../../config/plan';
-import { firewallNeeds } from './firewall';
+import { withoutTarget } from '@prox-ops/operations/vm/memberships';
+import { usesFirewall } from '../../../config/machines/vmHardware';
+import { type NodePlan, planCluster } from '../../../config/plan';
 import { guestAddresses } from './guestAddresses';
-import { lostAccess, membershipNeeds, missingPrivileges } from '../privileges';
-import { offlineTargets } from './replication';
+import { lostAccess, membershipNeeds, missingPrivileges, type NeededPrivilege, privilegesOn } from '../privileges';
 import type { RuleInput } from './ruleInput';
 import { usedAddresses } from './usedAddresses';
 import { proxmoxOf } from '../../engine/access/clients';
 
 /* What creating and deleting VMs needs of Proxmox and the network. */
 
+const { blocker, warning } = findingsAbout('proxmox');
+
 /** Before a first build, the host that does not answer may have none of the nodes. */
 export function uncheckedHosts({ snapshot }: RuleInput): Finding[] {
   if (!('unbuilt' in snapshot) || !snapshot.proxmox || 'value' in snapshot.proxmox) return [];
   const message = `The free space and memory of the hosts were not checked: ${ended(snapshot.proxmox.trouble)}`;
-  return [findingsAbout('proxmox').warning('hosts-not-checked', { object: 'the Proxmox hosts', message })];
+  return [warning('hosts-not-checked', { object: 'the Proxmox hosts', message })];
 }
 
 export function addressFindings({ stack, request, plan, config, site, interruptedVms }: RuleInput): Promise<Finding[]> {
@@ -75,4 +82,34 @@ export async function templateDisks({ stack, config, site, request }: RuleInput)
     return isKept ? ((await templateDiskFindings(writer, name, template).catch(ignoreProxmoxError)) ?? []) : [];
   });
   return (await Promise.all(found)).flat();
+}
+
+/** Proxmox creates a rule with an IP set of SDN only for a token that may read SDN. */
+export async function firewallNeeds(api: Reader, replaced: NodePlan[]): Promise<NeededPrivilege[]> {
+  const firewalls = await Promise.all(
+    replaced.filter(usesFirewall).map((vm) => readFirewall(api, vm).catch(ignoreProxmoxError)),
+  );
+  const addresses = firewalls
+    .flatMap((firewall) => firewall?.rules ?? [])
+    .flatMap(({ source, dest }) => [source, dest]);
+  return addresses.some((address) => String(address).startsWith('+sdn/')) ? privilegesOn('/sdn', 'SDN.Audit') : [];
+}
+
+/** A replicated VM is deleted only after Proxmox has deleted its copies, for which it needs the target host. */
+export function offlineTargets(
+  node: string,
+  vmId: number,
+  { replication = [] }: Memberships,
+  hosts: ProxmoxSite['hosts'],
+): Finding[] {
+  return replication
+    .filter(({ target }) => !hosts.some(({ name, online }) => name === target && online))
+    .map(({ id, target }) =>
+      blocker('replication-target-offline', {
+        node,
+        object: `replication job ${id}`,
+        message: `The VM of ${node} cannot be deleted while ${target} is offline, because Proxmox must first delete the disks of the replication job ${id} there.`,
+        next: person(`Start ${target}. ${withoutTarget(vmId)}`),
+      }),
+    );
 }

@@ -3,12 +3,8 @@ import type { Role } from '../runtime/contract/contract.js';
 /** A planned NIC. */
 export interface ExpectedNic {
   mac: string;
-  bridge: string;
-  vlan?: number;
   /** In CIDR notation; a trunk has none. */
   address?: string;
-  /** A trunk's VLAN tags; empty: all of the bridge. */
-  trunks?: number[];
 }
 
 export interface ExpectedNode {

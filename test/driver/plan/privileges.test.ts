@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { offlineTargets } from '../../../driver/plan/rules/replication';
+import { offlineTargets } from '../../../driver/plan/rules/vmNeeds';
 import { lostAccess, membershipNeeds, missingPrivileges, neededPrivileges } from '../../../driver/plan/privileges';
 import { CREATE_TOKEN } from '../../../driver/features/init/checks';
 import { readStackFile } from '../../../driver/stack/stackFile';

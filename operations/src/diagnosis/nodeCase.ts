@@ -1,7 +1,11 @@
 import { fileIn } from '../clients/proxmox/drives.js';
+import { LOCK_MINUTES } from '../clients/proxmox/locks.js';
 import { sizeIn } from '../clients/proxmox/options.js';
 import { storageOfVolume } from '../clients/proxmox/volumes.js';
 import type { NodeDifference } from '../runtime/findings/difference.js';
+import type { WayOut } from '../runtime/findings/finding.js';
+import { proxOps } from '../runtime/findings/remedy.js';
+import { aboutVm } from '../runtime/findings/subject.js';
 import { valueOf } from '../runtime/read.js';
 import { commandAfter, onHost, person } from '../runtime/findings/ways.js';
 import { ended, named } from '../runtime/words.js';
@@ -76,6 +80,33 @@ export function leavingHost(about: Case): string[] {
   const host = hostOf(about);
   return about.facts.nodes.flatMap(({ member: { name, vm, nextHost = host, isRemoved } }) =>
     vm?.host === host && nextHost !== host && !isRemoved ? name : [],
+  );
+}
+
+export function describeFullStorage({ node: { member } }: Case): RowDetails {
+  return {
+    code: 'storage-full',
+    object: `storage ${member.nextStorage} on ${member.nextHost}`,
+    message: `The storage ${member.nextStorage} of ${member.nextHost} is full, so no node can get a new VM there.`,
+    next: person('Free some space, or extend the storage.'),
+  };
+}
+
+export function describeBackup(about: Case): RowDetails {
+  const { vmId } = about.node.member.vm!;
+  const message = `A Proxmox backup has locked VM ${vmId} of ${nameOf(about)}.`;
+  const next = person(
+    `The rollout waits up to ${LOCK_MINUTES} minutes for the backup. If no backup is running, run on ${hostOf(about)}: qm unlock ${vmId}`,
+  );
+  return { code: 'vm-in-backup', ...aboutVm(vmId), message, next };
+}
+
+/** A third VM would stay silent, too. */
+export function wayAfterBothReleases({ node: { member } }: Case): WayOut {
+  return person(
+    `${member.name} has stayed silent on its previous release, too, so the release is not the cause. ` +
+      `Check that no other device has taken the address ${member.address}, and check the bridge and the VLAN of the VM.\n` +
+      `Then finish the rollback: ${proxOps('roll')}`,
   );
 }
 

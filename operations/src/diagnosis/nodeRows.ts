@@ -1,4 +1,3 @@
-import { LOCK_MINUTES } from '../clients/proxmox/locks.js';
 import { differingCasText, takingNewSecrets } from '../cluster/caCertificates.js';
 import { pressuresOn } from '../cluster/nodes.js';
 import { isUnreachable } from '../cluster/unreachableNodes.js';
@@ -9,7 +8,7 @@ import { howToAccept, proxOps } from '../runtime/findings/remedy.js';
 import { DEAD_DISK, DEAD_HOST, DEAD_MACHINE } from '../runtime/findings/runbooks.js';
 import { commandAfter, command, inSequence, onHost, person, withText } from '../runtime/findings/ways.js';
 import { ended, named } from '../runtime/words.js';
-import { aboutNode, aboutHost, aboutVm } from '../runtime/findings/subject.js';
+import { aboutNode, aboutHost } from '../runtime/findings/subject.js';
 import { nodeSubject } from '../workloads/accepted.js';
 import type { NodeCause, CauseRow, RowDetails } from './cause.js';
 import type { NodeKind } from '../runtime/findings/causeKinds.js';
@@ -24,6 +23,8 @@ import {
   type Case,
   conditionOf,
   conditionText,
+  describeBackup,
+  describeFullStorage,
   describeLostDisk,
   hostOf,
   leavingHost,
@@ -33,6 +34,7 @@ import {
   resetOf,
   stayingOnLostHost,
   vmOf,
+  wayAfterBothReleases,
   whyUnreachable,
 } from './nodeCase.js';
 
@@ -81,30 +83,9 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
       ),
     }),
   },
-  'storage full': {
-    layer: 'host',
-    tell: ({ node: { member } }) => ({
-      code: 'storage-full',
-      object: `storage ${member.nextStorage} on ${member.nextHost}`,
-      message: `The storage ${member.nextStorage} of ${member.nextHost} is full, so no node can get a new VM there.`,
-      next: person('Free some space, or extend the storage.'),
-    }),
-  },
+  'storage full': { layer: 'host', tell: describeFullStorage },
   'vm changed': { layer: 'vm', tell: describeManualChange },
-  'vm in backup': {
-    layer: 'vm',
-    tell: (about) => {
-      const { vmId } = about.node.member.vm!;
-      return {
-        code: 'vm-in-backup',
-        ...aboutVm(vmId),
-        message: `A Proxmox backup has locked VM ${vmId} of ${nameOf(about)}.`,
-        next: person(
-          `The rollout waits up to ${LOCK_MINUTES} minutes for the backup. If no backup is running, run on ${hostOf(about)}: qm unlock ${vmId}`,
-        ),
-      };
-    },
-  },
+  'vm in backup': { layer: 'vm', tell: describeBackup },
   'disk changed': { layer: 'disks', tell: describeManualChange },
   'disk lost': { layer: 'disks', tell: describeLostDisk },
   'storage unavailable': down('disks', (about) => {
@@ -366,13 +347,7 @@ function removalOfEmptyVms({ facts, found, node }: Case): WayOut | undefined {
 }
 
 function repairOfUnreachable(about: Case): WayOut {
-  const { name, address, hasFailedBothReleases } = about.node.member;
-  if (hasFailedBothReleases)
-    return person(
-      `${name} has stayed silent on its previous release, too, so the release is not the cause. ` +
-        `Check that no other device has taken the address ${address}, and check the bridge and the VLAN of the VM.\n` +
-        `Then finish the rollback: ${proxOps('roll')}`,
-    );
+  if (about.node.member.hasFailedBothReleases) return wayAfterBothReleases(about);
   const group = unreachableGroups(about.facts).find(({ nodes, isSuspect }) => isSuspect && nodes.includes(about.node));
   if (group) return orReserving(wayOutOfGroup(about.facts, group), group.nodes);
   const [way, migration] = [orReserving(repair(about), [about.node]), migrationText(about.facts, about.node)];

@@ -1,11 +1,10 @@
 import { holds } from '../clients/kubernetesObjects.js';
-import { type ProxmoxSite, reservesDisks, type SiteStorage } from '../clients/proxmox/inventory.js';
+import { isStorageFull, type ProxmoxSite } from '../clients/proxmox/inventory.js';
 import type { EtcdStatus } from '../clients/talosOutput.js';
 import { hasLeader } from '../cluster/etcdView.js';
 import { pressuresOn } from '../cluster/nodes.js';
 import type { NodeDifference } from '../runtime/findings/difference.js';
 import { type UnreadFact, valueOf } from '../runtime/read.js';
-import { GIB } from '../runtime/sizes.js';
 import { leftoverSatellites, replicaCauses, satelliteCauses, silentController } from '../storage/linstor/causes.js';
 import { type Diagnosed, diagnosed, type NodeCause } from './cause.js';
 import { type ClusterKind, LAYERS, type NodeKind, type CauseKind } from '../runtime/findings/causeKinds.js';
@@ -168,11 +167,6 @@ function findHindrances({ member }: NodeFacts, facts: DiagnosisFacts): NodeKind[
     // Every other lock is a manual change.
     ...(guest.lock === 'backup' ? (['vm in backup'] as const) : []),
   ];
-}
-
-/** A thin disk frees only what was written to it, and the waiting writes of the other VMs take that first. */
-function isStorageFull(storage: SiteStorage): boolean {
-  return storage.available && !reservesDisks(storage) && (storage.free ?? GIB) < GIB;
 }
 
 function hostOf({ member }: NodeFacts, facts: DiagnosisFacts): ProxmoxSite['hosts'][number] | undefined {

@@ -21,13 +21,6 @@ import { readNode } from './cordon.js';
 /** Milliseconds. */
 const LOOK_EVERY = 2_000;
 
-const NO_ANSWER = 'no machine in maintenance mode answers at';
-
-/** The address at which a new machine has stayed silent, if that is the failure. The engine passes only text. */
-export function silentAddressIn(failure = ''): string | undefined {
-  return new RegExp(`${NO_ANSWER} (\\S+)`).exec(failure)?.[1];
-}
-
 /** Where a step's writes go. @param fence `fenced`, or another check of the lease. */
 export function ownMachine(
   step: Step,
@@ -68,7 +61,7 @@ export async function awaitNewMachine(
   const { name, address, uuid, metal, vmId } = node;
   const onNoAnswer = (why: string): Error =>
     new Error(
-      `${name} was not configured, because ${NO_ANSWER} ${address} (${why}). ` +
+      `${name} was not configured, because no machine in maintenance mode answers at ${address} (${why}). ` +
         (metal
           ? 'Boot it from a Talos image, then run the same command again.'
           : `The console of VM ${vmId} in Proxmox shows whether it has booted, and with which address. If that is the right one, check that no other device has taken it.`),

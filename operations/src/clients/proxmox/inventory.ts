@@ -5,6 +5,7 @@ import { type MappingKind, readPath, type Reader, readMappings, readStorages } f
 import { isHostDown, ProxmoxError } from './request.js';
 import { readStorageEntries } from './volumes.js';
 import { onError } from '../../runtime/errors.js';
+import { GIB } from '../../runtime/sizes.js';
 
 /** What a Proxmox cluster has. Sizes are in bytes, and undefined if the host does not answer. */
 export interface Inventory {
@@ -85,6 +86,11 @@ const ZFS = ['zfspool', 'zfs'];
 /** Whether a disk takes its whole size at once. On other storages, it may need space only for what is written. */
 export function reservesDisks({ kind, sparse }: Pick<SiteStorage, 'kind' | 'sparse'>): boolean {
   return kind === 'lvm' || (ZFS.includes(kind) && !sparse);
+}
+
+/** A thin disk frees only what was written to it, and the waiting writes of the other VMs take that first. */
+export function isStorageFull(storage: SiteStorage): boolean {
+  return storage.available && !reservesDisks(storage) && (storage.free ?? GIB) < GIB;
 }
 
 /** The number of requests depends only on the number of hosts, not of guests. */

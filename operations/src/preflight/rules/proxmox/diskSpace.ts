@@ -4,6 +4,7 @@ import {
   reservesDisks,
   type SiteStorage,
   isHostOnline,
+  isStorageFull,
 } from '../../../clients/proxmox/inventory.js';
 import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
 import { person } from '../../../runtime/findings/ways.js';
@@ -24,7 +25,7 @@ export function diskSpaceFindings(site: ProxmoxSite, changes: NodeChange[], prep
     const [system] = change.hardware.disks;
     const storage = site.storages.find(({ name, host }) => name === system?.storage && host === change.host);
     if (!system || storage?.free === undefined || !isHostOnline(site, change.host)) return [];
-    if (isFull(storage) && !keepsVm(change) && !isUnbuilt(change)) return fullStorage(storage, change);
+    if (isStorageFull(storage) && !keepsVm(change) && !isUnbuilt(change)) return fullStorage(storage, change);
     const old = oldDisk(site, storage, change);
     const more = system.size * GIB - old.bytes;
     const earlier = changes.slice(0, index);
@@ -49,12 +50,7 @@ export function diskSpaceFindings(site: ProxmoxSite, changes: NodeChange[], prep
   });
 }
 
-/** A thin disk frees only what was written to it, and the waiting writes of the other VMs take that first. */
-export function isFull(storage: SiteStorage): boolean {
-  return storage.available && !reservesDisks(storage) && (storage.free ?? GIB) < GIB;
-}
-
-export function fullStorage(
+function fullStorage(
   { name, free = 0 }: SiteStorage,
   { name: node, host }: Pick<NodeChange, 'name' | 'host'>,
 ): Finding {

@@ -89,7 +89,7 @@ function idInUse(node: string, guest: SiteGuest): Finding {
 }
 
 /** @param guest the node's VM. */
-export function lockFindings(node: string, guest: SiteGuest): FindingOrList {
+function lockFindings(node: string, guest: SiteGuest): FindingOrList {
   const about = { node, ...aboutVm(guest.vmid) };
   if (guest.lock === undefined) return [];
   if (guest.lock === 'backup')

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 /** A command line without `prox-ops`, and what it does. */
 type Example = readonly [arguments: string, purpose: string];
 
-/** Examples of each command in its help and in docs/commands.md, by its path. */
+/** Examples of each command in its help, by its path. */
 export const EXAMPLES: Record<string, readonly Example[]> = {
   init: [
     ['init', 'describe a cluster with the name home'],

@@ -7,7 +7,7 @@ import type { Plan } from '../run/results';
 import { whyOf } from './reasons';
 import { usersLossesJson } from './usersResources';
 
-/** Version of the output of `prox-ops plan --json` (docs/checks.md). Increase it when the meaning of a field changes. */
+/** Version of the output of `prox-ops plan --json` (docs/commands.md). Increase it when the meaning of a field changes. */
 const JSON_VERSION = 1;
 
 export function planJson(stack: string, plan: RollPlan, report: PreflightReport): object {

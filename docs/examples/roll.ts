@@ -4,7 +4,8 @@ export async function upgrade(talos: string): Promise<void> {
   const stack = new ClusterStack({ stack: 'home' });
   await stack.release({ talos });
   await stack.roll({
-    confirm: () => true,
+    // The stack file may have other edits, too.
+    confirm: (plan) => plan.nodes.every((node) => node.action !== 'remove'),
     beforeNode: async () => (await stack.health({ wait: true })).ok,
   });
 }

@@ -6,7 +6,7 @@ import { runContext } from '../runtime/contract/runContext.js';
 import { onError } from '../runtime/errors.js';
 import type { Step } from '../step/step.js';
 import { probeInStep } from './network.js';
-import { beforeChange, NAME_PATHS, testsNames } from './outsideNames.js';
+import { beforeChange, Lookups, NAME_PATHS, testsNames } from './outsideNames.js';
 import { checkContextOf } from './runner.js';
 
 /**
@@ -30,15 +30,14 @@ async function startOwn(step: Step): Promise<void> {
   const occasion = await afterBoot(step);
   if (occasion === undefined) return;
   const { namePaths = [] } = (await requireLease(step)).progress;
-  const resolvers = [undefined, ...(testsNames(step) ? namePaths : [])];
-  await Promise.all(resolvers.map((resolver) => probeInStep(step, { resolver, occasion }).start(checkContextOf(step))));
+  await probeInStep(step, { occasion }).start(checkContextOf(step));
+  if (testsNames(step)) await new Lookups(step, occasion).start(checkContextOf(step), namePaths);
 }
 
 async function startForNextNode(step: Step): Promise<void> {
   const { nextNode: node = runContext(step.deps.env).nextNode } = step.ctx;
   if (node === undefined || !testsNames(step, node)) return;
   const found = await step.session.kubernetes.get<Node>(`/api/v1/nodes/${node}`);
-  if (!found || !holds(found, 'Ready')) return;
-  const probes = NAME_PATHS.map((resolver) => probeInStep(step, { node, resolver, occasion: beforeChange(step) }));
-  await Promise.all(probes.map((probe) => probe.start(checkContextOf(step))));
+  if (found && holds(found, 'Ready'))
+    await new Lookups(step, beforeChange(step), node).start(checkContextOf(step), NAME_PATHS);
 }

@@ -7,7 +7,7 @@ import type { Step } from '../step/step.js';
 import { isAcceptedMissing, subjectOn } from '../workloads/accepted.js';
 import { probeInStep } from './network.js';
 import type { Resolver } from './probe/manifest.js';
-import type { ProbeOptions } from './probe/networkProbe.js';
+import type { NetworkProbe, ProbeOptions } from './probe/networkProbe.js';
 import { dnsPods } from './probe/place.js';
 import { checkContextOf } from './runner.js';
 
@@ -78,25 +78,37 @@ export function probeAfterChange(
 }
 
 /** One probe for each resolver. A probe that has passed does not run again. */
-class Lookups {
-  private readonly probes = new Map<string, WritingProbe>();
+export class Lookups {
+  private readonly probes = new Map<string, NetworkProbe>();
 
   constructor(
     private readonly step: Step,
     private readonly occasion?: string,
+    private readonly node = step.node.name,
   ) {}
 
+  /** See `NetworkProbe.start`. */
+  async start(ctx: CheckContext, paths: readonly NamePath[]): Promise<void> {
+    const probes = await Promise.all(paths.map((path) => this.probesOf(ctx, path)));
+    await Promise.all(probes.flat().map((probe) => probe.start(ctx)));
+  }
+
   async failures(ctx: CheckContext, path: NamePath): Promise<FailedCheck[]> {
-    // A DNS pod keeps the name servers that it started with. Behind the Service, the other pods would hide that.
-    const pods = path === 'cluster' ? await dnsPods(ctx.session.kubernetes) : [];
-    const own = pods.filter(({ node, port }) => node === this.step.node.name && port === DNS_PORT);
-    const results = await Promise.all([path, ...own].map((resolver) => this.probeOf(resolver).look(ctx)));
+    const results = await Promise.all((await this.probesOf(ctx, path)).map((probe) => probe.look(ctx)));
     return results.filter((result) => result.outcome === 'fail');
   }
 
-  private probeOf(resolver: Resolver): WritingProbe {
+  private async probesOf(ctx: CheckContext, path: NamePath): Promise<NetworkProbe[]> {
+    // A DNS pod keeps the name servers that it started with. Behind the Service, the other pods would hide that.
+    const pods = path === 'cluster' ? await dnsPods(ctx.session.kubernetes) : [];
+    const own = pods.filter(({ node, port }) => node === this.node && port === DNS_PORT);
+    return [path, ...own].map((resolver) => this.probeOf(resolver));
+  }
+
+  private probeOf(resolver: Resolver): NetworkProbe {
     const key = JSON.stringify(resolver);
-    const probe = this.probes.get(key) ?? probeInStep(this.step, { resolver, occasion: this.occasion });
+    const probe =
+      this.probes.get(key) ?? probeInStep(this.step, { node: this.node, resolver, occasion: this.occasion });
     this.probes.set(key, probe);
     return probe;
   }

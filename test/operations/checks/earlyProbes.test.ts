@@ -48,6 +48,17 @@ describe('test pods that start when a returning node is Ready', () => {
     await expectStepError(step(join, 'turn', 'w2'), /Pods on w2 can no longer/);
   });
 
+  it('also ask each DNS pod on the next node', async () => {
+    world.kubernetes.put('/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices/kube-dns-x', {
+      metadata: { namespace: 'kube-system', labels: { 'kubernetes.io/service-name': 'kube-dns' } },
+      ports: [{ port: 53 }],
+      endpoints: [{ addresses: ['10.244.2.7'], nodeName: 'w2' }],
+    });
+    await becomeReady();
+    await step(join, 'turn', 'w1');
+    assert.deepEqual([await madeBy(() => step(leave, 'turn', 'w2')), left()], [[], []]);
+  });
+
   it('are repeated if they have failed, so that the next node loses no check', async () => {
     isBroken = true;
     await becomeReady();

@@ -7,12 +7,12 @@ import { CAREFUL } from './yamlProblems';
 /** Reads a patch like any YAML, but names a template where that is the cause. @throws Unreadable */
 export function patchDocuments(text: string): ReadYaml {
   const lines = text.split(/\r\n?|\n/);
-  const inComments = templatesInComments(lines);
+  const inComment = templateInComment(lines);
   try {
     const { documents, doubts } = yamlDocuments(text);
-    return { documents, doubts: [...inComments.slice(0, 1).map(templateAt), ...doubts] };
+    return { documents, doubts: inComment === undefined ? doubts : [templateAt(inComment), ...doubts] };
   } catch (error) {
-    const line = error instanceof Unreadable ? (inComments[0] ?? breakingTemplate(lines)) : undefined;
+    const line = error instanceof Unreadable ? (inComment ?? breakingTemplate(lines)) : undefined;
     throw line === undefined ? error : templateAt(line);
   }
 }
@@ -26,18 +26,19 @@ function templateAt(index: number): Unreadable {
 }
 
 /** The templates of makejinja begin with #. So YAML drops such a value, and keeps both branches of a condition. */
-function templatesInComments(lines: string[]): number[] {
-  if (!lines.some((line) => /#[{%]/.test(line))) return [];
+function templateInComment(lines: string[]): number | undefined {
+  if (!lines.some((line) => /#[{%]/.test(line))) return undefined;
   const tokens = [...new Lexer().lex(lines.join('\n'))];
-  const comments = tokens.filter((token) => /^#[{%]/.test(token) && placeholderIn(token) !== undefined);
-  return comments.map((comment) => lines.findIndex((line) => line.endsWith(comment))).filter((index) => index >= 0);
+  const comment = tokens.find((token) => /^#[{%]/.test(token) && placeholderIn(token) !== undefined);
+  return comment === undefined ? undefined : lines.findIndex((line) => line.endsWith(comment));
 }
 
 /** A file within the patch may be a template on purpose. So one is the cause only if the YAML is valid without the templates. */
 function breakingTemplate(lines: string[]): number | undefined {
   const templates = [...lines.keys()].filter((index) => /\{[{%]/.test(lines[index] ?? ''));
   const isValidWithout = (removed: number[]): boolean => {
-    const rest = lines.map((line, index) => (removed.includes(index) ? withoutTemplates(line) : line));
+    const rest = [...lines];
+    for (const index of removed) rest[index] = withoutTemplates(lines[index] ?? '');
     // Both branches of a condition may have the same key.
     return parseAllDocuments(rest.join('\n'), CAREFUL).every(({ errors }) => errors.length === 0);
   };

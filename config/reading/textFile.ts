@@ -1,6 +1,7 @@
 import { readFileSync, type Stats, statSync } from 'node:fs';
 import { mismatchText, orUndefined } from '@prox-ops/operations/runtime/errors';
 import { MIB } from '@prox-ops/operations/runtime/sizes';
+import { exceededLimit } from './yamlSize';
 
 /** What is wrong with a file or a text. It becomes a problem where its place in the stack file is known. */
 export class Unreadable extends Error {
@@ -13,9 +14,18 @@ export class Unreadable extends Error {
   }
 }
 
-/** Reads a file that Pulumi or sops reads, too. @param what 'a stack file'. @param limit in MiB. @throws Unreadable */
+/** Reads a YAML file that Pulumi or sops reads, too. @param what 'a stack file'. @param limit in MiB. @throws Unreadable */
 export function readTextFile(path: string, what: string, limit: number): string {
-  return utf8Text(readBytes(path, what, limit), what);
+  return withFewEntries(utf8Text(readBytes(path, what, limit), what), what, limit);
+}
+
+/** Keys, and as many list entries. Bundles of CRDs need the most. */
+const ENTRIES = { perMib: 20_000, most: 200_000 };
+
+function withFewEntries(text: string, what: string, mib: number): string {
+  const limit = exceededLimit(text, Math.min(mib * ENTRIES.perMib, ENTRIES.most));
+  if (limit !== undefined) throw new Unreadable(`${what} with at most ${limit}`, 'more');
+  return text;
 }
 
 /** MiB. No kubeconfig or secret is larger. */
@@ -23,7 +33,7 @@ const LARGEST_SAVED = 16;
 
 /** Reads credentials or a secret, however an editor has saved them. It may be a pipe. @throws Unreadable */
 export function readSavedText(path: string, what: string): string {
-  return savedTextOf(readSavedBytes(path, what), what);
+  return withFewEntries(savedTextOf(readSavedBytes(path, what), what), what, LARGEST_SAVED);
 }
 
 export function readSavedBytes(path: string, what: string): Buffer {

@@ -16,9 +16,12 @@ export function amountIn(unit: ValueUnit, typed: string): number | undefined {
 /** The only word that differs in no other way than letter case, hyphens, underscores and spaces. */
 export function wordAmong(typed: string, words: readonly string[]): string | undefined {
   if (words.includes(typed)) return typed;
-  const letters = (word: string): string => word.toLowerCase().replaceAll(/[-_\s]/g, '');
-  const same = words.filter((word) => letters(word) === letters(typed));
+  const same = words.filter((word) => lettersOf(word) === lettersOf(typed));
   return same.length === 1 ? same[0] : undefined;
+}
+
+export function lettersOf(word: string): string {
+  return word.toLowerCase().replaceAll(/[-_\s]/g, '');
 }
 
 /** `1.13.9` becomes `v1.13.9`. Other text is not changed. */

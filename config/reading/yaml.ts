@@ -1,7 +1,8 @@
+import { lookupBy } from '@prox-ops/operations/runtime/lookup';
 import { isMap, isPair, isScalar, isSeq, parseDocument, visit } from 'yaml';
 import type { Document, LineCounter, Pair, Scalar } from 'yaml';
 import { plainValue, type PlainScalar } from './plainScalar';
-import { wordAmong } from './typed';
+import { lettersOf, wordAmong } from './typed';
 import { CAREFUL, noteDuplicateKeys, yamlErrorText } from './yamlProblems';
 
 /** A value without quotes whose text is lost when it is read: `020`, `1.10`, a date. */
@@ -81,9 +82,11 @@ function keyOf({ key }: Pair): string {
   return isScalar(key) ? String(key.value) : '';
 }
 
+const pairsByLetters = lookupBy<Pair>((pair) => [lettersOf(keyOf(pair))]);
+
 /** The entry of a mapping, however its key is spelled. */
 export function pairOf(node: unknown, key: string): Pair | undefined {
-  const pairs = isMap(node) ? node.items : [];
+  const pairs = isMap(node) ? pairsByLetters(node.items, [lettersOf(key)]) : [];
   const typed = wordAmong(key, pairs.map(keyOf));
   return pairs.find((pair) => keyOf(pair) === typed);
 }

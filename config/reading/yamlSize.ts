@@ -1,0 +1,29 @@
+import { Lexer } from 'yaml';
+
+const DOCUMENTS = 2000;
+/** A key with its value, indentation and comment has about this many tokens. */
+const TOKENS_OF_KEY = 10;
+
+/** What a token counts as. */
+const KINDS = new Map([
+  [':', 'keys'],
+  ['-', 'list entries'],
+  [',', 'list entries'],
+  ['---', 'documents'],
+]);
+
+/**
+ * Parsing takes seconds and hundreds of MiB for each MiB of short values. Counting stops at the limit, and keeps nothing.
+ * @param entries the most keys, and the most list entries. @returns the limit that the text exceeds: '2,000 documents'.
+ */
+export function exceededLimit(text: string, entries: number): string | undefined {
+  const limits: Record<string, number> = { documents: DOCUMENTS, 'words, spaces and lines': entries * TOKENS_OF_KEY };
+  const counts: Record<string, number> = {};
+  for (const token of new Lexer().lex(text)) {
+    const kind = KINDS.get(token) ?? 'words, spaces and lines';
+    const limit = limits[kind] ?? entries;
+    counts[kind] = (counts[kind] ?? 0) + 1;
+    if (counts[kind] > limit) return `${limit.toLocaleString('en')} ${kind}`;
+  }
+  return undefined;
+}

@@ -1,5 +1,6 @@
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http';
 import { isIP } from 'node:net';
+import { answerText } from './answerSize.js';
 
 export interface HttpAnswer {
   status: number;
@@ -9,9 +10,6 @@ export interface HttpAnswer {
 }
 
 type Request = (options: RequestOptions, onResponse: (response: IncomingMessage) => void) => ClientRequest;
-
-/** Of an answer. The largest real one is the list of all pods, with about 10 KiB for each. */
-const LARGEST_MIB = 256;
 
 /**
  * Sends one request with node:http or node:https and reads the whole answer. @throws Error after the timeout.
@@ -26,19 +24,11 @@ export async function exchange(
 ): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
     const sent = request(options, (response) => {
-      const chunks: Buffer[] = [];
-      let size = 0;
-      response.on('data', (chunk: Buffer) => {
-        size += chunk.length;
-        if (size <= LARGEST_MIB * 2 ** 20) chunks.push(chunk);
-        else sent.destroy(new Error(`the answer is larger than ${LARGEST_MIB} MiB`));
-      });
-      response.on('error', fail);
-      response.on('end', () => {
+      const { statusCode: status = 0, statusMessage: reason = '' } = response;
+      answerText(response).then((text) => {
         clearTimeout(timer);
-        const { statusCode: status = 0, statusMessage: reason = '' } = response;
-        resolve({ status, reason, text: Buffer.concat(chunks).toString() });
-      });
+        resolve({ status, reason, text });
+      }, fail);
     });
     // A limit for the whole exchange, because an idle timeout never ends if the server sends a byte from time to time.
     const timer = setTimeout(() => {

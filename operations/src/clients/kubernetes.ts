@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream';
 import { urlToHttpOptions } from 'node:url';
 import type { Clock } from '../runtime/contract/contract.js';
 import { messageOf } from '../runtime/errors.js';
+import { AnswerTooLarge, limited } from './answerSize.js';
 import { connectingWithin, contentHeaders, exchange, type HttpAnswer } from './http.js';
 import { readKubeconfig, type Kubeconfig } from './kubeconfig.js';
 import type { KubeObject } from './kubernetesObjects.js';
@@ -153,7 +154,7 @@ export class KubernetesClient {
       const timer = setTimeout(stop, (WATCH_SECONDS + 5) * 1000);
       sent.on('response', (response) => {
         if (response.statusCode !== 200) return stop();
-        const lines = createInterface(response).on('error', () => undefined);
+        const lines = createInterface(limited(response)).on('error', () => undefined);
         lines.on('line', (line) => void (line.startsWith('{"type":"BOOKMARK"') || onChange()));
       });
       sent.on('error', () => undefined);
@@ -261,7 +262,9 @@ export class KubernetesClient {
     } catch (error) {
       // The other connections may be dead, too: their machine was replaced, and the API's address has moved.
       this.connection = undefined;
-      return new KubernetesUnreachable(`${method} ${path} at ${server.host}: ${messageOf(error)}`);
+      const failure = new KubernetesUnreachable(`${method} ${path} at ${server.host}: ${messageOf(error)}`);
+      if (error instanceof AnswerTooLarge) throw failure;
+      return failure;
     }
   }
 

@@ -3,6 +3,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { messageOf, orUndefined } from '../runtime/errors.js';
 import { startProgram } from '../runtime/processes/startProgram.js';
 import { toolErrorLine } from '../runtime/processes/toolError.js';
+import { limited } from './answerSize.js';
 import type { KubeObject } from './kubernetesObjects.js';
 import { withSecretFile } from './secretFile.js';
 import { withSecretPipe } from './secretPipes.js';
@@ -426,19 +427,21 @@ export class TalosCli {
     const { child, ended } = startProgram(this.program, args, { signal });
     if (!MUST_FINISH.test(args.join(' '))) endWithUs(child);
     if (onOutput) child.stdout?.on('data', onOutput);
-    let late = false;
-    const timer = setTimeout(() => {
-      late = true;
+    let failure: TalosError | undefined;
+    const stop = (trouble: TalosTrouble, why: string): void => {
+      failure ??= new TalosError(trouble, `${command}: ${why}`);
       child.kill('SIGTERM');
       setTimeout(() => child.kill('SIGKILL'), KILL_AFTER).unref();
-    }, deadline);
+    };
+    if (child.stdout) limited(child.stdout).on('error', (error) => stop('other', error.message));
+    const timer = setTimeout(() => stop('unreachable', `no answer within ${deadline / 1000} s`), deadline);
     const { code, stdout, stderr } = await ended
       .finally(() => clearTimeout(timer))
       .catch((error: unknown) => {
         const next = 'install talosctl in PATH, or set PROX_OPS_TALOSCTL to its path';
         throw new TalosError('other', `could not start ${this.program}: ${messageOf(error)}; ${next}`);
       });
-    if (late) throw new TalosError('unreachable', `${command}: no answer within ${deadline / 1000} s`);
+    if (failure) throw failure;
     if (code === 0) return stdout;
     // With a configuration that it refuses, Talos sends the differences, which may have secrets.
     const text = stderr.replace(/\ndiff:.*/s, '').trim();

@@ -1,21 +1,15 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { EngineLab } from '../support/engine-lab';
-import { production, REPOSITORY } from '../support/stack-files';
-import { costOf, costTable, type Cost } from './cost';
-import { measureFloor } from './floor';
+import { REPOSITORY } from '../support/stack-files';
+import { costOf } from './cost';
+import { seconds } from './report';
 
-/** Resources of the production cluster, which `npm start -- --size production` builds. */
-const RESOURCES = 176;
-
-/** Measures what a developer waits for. The engine's floor is the build of as many plain resources. */
+/** Measures what a developer waits for. */
 export async function checkout(): Promise<string> {
-  const engine = await EngineLab.start({ base: 117, nodes: Object.keys(production().nodes) });
-  const { build } = await measureFloor(engine, RESOURCES, 1).finally(() => engine.close());
-  const npm = (...args: string[]): Promise<Cost> =>
-    costOf(() => promisify(execFile)('npm', ['run', ...args], { cwd: REPOSITORY, maxBuffer: Infinity }));
-  return costTable([
-    ['npm start', await npm('start', '--', '--size', 'production'), build],
-    ['npm test', await npm('test'), build],
-  ]);
+  const npm = async (...args: string[]): Promise<string> => {
+    const options = { cwd: REPOSITORY, maxBuffer: Infinity };
+    const { ms, cpu } = await costOf(() => promisify(execFile)('npm', args, options));
+    return `npm ${args.join(' ')}: ${seconds(ms)}, and ${seconds(cpu)} of CPU time`;
+  };
+  return [await npm('start', '--', '--size', 'production'), await npm('test')].join('\n');
 }

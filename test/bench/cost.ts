@@ -1,9 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { createInterface } from 'node:readline';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
-import Table from 'cli-table3';
 
 /** Milliseconds of time and of CPU. Other load on the machine affects the CPU time less. */
 export interface Cost {
@@ -49,38 +47,6 @@ export async function inTurns(repeats: number, acts: (() => Promise<unknown>)[])
   return costs.map(best);
 }
 
-export function best(found: Cost[]): Cost {
+function best(found: Cost[]): Cost {
   return { ms: Math.min(...found.map(({ ms }) => ms)), cpu: Math.min(...found.map(({ cpu }) => cpu)) };
-}
-
-/** The lowest cost of a node in a running `prox-ops roll --json`, without its plan and preflight. */
-export async function costOfNode(roll: ChildProcess): Promise<Cost> {
-  const found: Cost[] = [];
-  let before = 0;
-  roll.stderr?.resume();
-  for await (const line of createInterface(roll.stdout!)) {
-    if (!line.startsWith('{')) continue;
-    const { type, ms = 0, outcome } = JSON.parse(line) as { type: string; ms?: number; outcome?: string };
-    if (type === 'node.started') before = cpuOf(roll.pid!, true);
-    if (type === 'node.finished' && outcome !== 'replaced') throw new Error(`expected a replaced node, found: ${line}`);
-    if (type === 'node.finished') found.push({ ms, cpu: cpuOf(roll.pid!, true) - before });
-  }
-  if (found.length === 0) throw new Error('expected a replaced node, found none');
-  return best(found);
-}
-
-/** Each row: what was measured, its cost, and that of the engine's floor. */
-export function costTable(rows: [what: string, cost: Cost, floor: Cost][]): string {
-  const table = new Table({
-    style: { head: [], border: [] },
-    head: ['what', 'time', 'CPU', 'floor', 'CPU', 'ratio', 'of CPU'],
-  });
-  const seconds = (ms: number) => `${(ms / 1000).toFixed(2)} s`;
-  for (const [what, { ms, cpu }, floor] of rows)
-    table.push([
-      what,
-      ...[ms, cpu, floor.ms, floor.cpu].map(seconds),
-      ...[ms / floor.ms, cpu / floor.cpu].map((ratio) => ratio.toFixed(2)),
-    ]);
-  return table.toString();
 }

@@ -1,39 +1,27 @@
-import { api } from './api';
 import { away } from './away';
 import { awayReal } from './awayReal';
 import { backup } from './backup';
 import { checkout } from './checkout';
 import { drain } from './drain';
 import { driver } from './driver';
-import { everyDay } from './everyDay';
 import { firstStart } from './firstStart';
-import { growth } from './growth';
-import { manyNodes } from './manyNodes';
 import { plaintext } from './plaintext';
-import { policies } from './policies';
 import { rollout } from './rollout';
+import { scale } from './scale/scale';
 import { furtherNode, pending, sysctl } from './smallChange';
-import { speed } from './speed';
 import { storage } from './storage';
 
 /** The topics of `npm run bench [TOPIC...]`. `TOPIC/PART` runs only that part of a topic that has parts. */
 const TOPICS: Record<string, (parts: string[]) => Promise<string>> = {
-  'nodes-15': () => speed(15),
-  'nodes-60': () => speed(60),
-  'nodes-200': () => speed(200),
-  'every-day': everyDay,
+  scale,
   pending,
   sysctl,
   'further-node': furtherNode,
-  'many-nodes': manyNodes,
-  growth,
   away,
   'away-real': awayReal,
   rollout,
-  api,
   'first-start': firstStart,
   checkout,
-  policies,
   plaintext,
   drain,
   driver,

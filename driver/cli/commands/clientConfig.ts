@@ -4,7 +4,7 @@ import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { parseDocument, type Document } from 'yaml';
 import { say } from '../../../tools/print';
-import { openStack } from '../../engine/project/project';
+import { readableStack } from '../../engine/project/project';
 import { validCredentials } from '../../features/secrets/renewal';
 import { Blocked, CommandError } from '../../run/exit';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
@@ -26,7 +26,7 @@ export const talosconfigCommand = commandFor(TALOSCONFIG);
 
 function commandFor(kind: ClientConfig) {
   return async (file: string | undefined, options: ClientConfigOptions): Promise<void> => {
-    const text = await validCredentials(await openStack(projectFrom(options)), kind.output);
+    const text = await validCredentials(readableStack(projectFrom(options)), kind.output);
     if (typeof text !== 'string')
       throw new CommandError(
         `There is no ${kind.output}, because the cluster is not built yet. To build it: ${proxOps('up')}`,

@@ -1,4 +1,5 @@
-import { Readable } from 'node:stream';
+import type { Readable } from 'node:stream';
+import { finished } from 'node:stream/promises';
 import { MIB } from '../runtime/sizes.js';
 
 /** For all answers that arrive at the same time. The largest real one is the list of all pods, with about 10 KiB for each. */
@@ -24,7 +25,9 @@ export function limited(answer: Readable): Readable {
   });
 }
 
-/** The whole body of an answer of `node:http` or of `fetch`. @throws AnswerTooLarge */
-export async function answerText(body: AsyncIterable<Uint8Array> | null): Promise<string> {
-  return Buffer.concat(await limited(Readable.from(body ?? [])).toArray()).toString();
+/** The whole body of an answer. For one of `fetch`, pass `Readable.from(response.body ?? [])`. @throws AnswerTooLarge */
+export async function answerText(answer: Readable): Promise<string> {
+  const chunks: Uint8Array[] = [];
+  await finished(limited(answer).on('data', (chunk: Uint8Array) => chunks.push(chunk)));
+  return Buffer.concat(chunks).toString();
 }

@@ -1,10 +1,9 @@
 import type { Pod, Node } from '../clients/kubernetesObjects.js';
 import type { V1PodAffinityTerm } from '@kubernetes/client-node';
 import { cordoned, type Filter, portTaken, selectedAway, tainted, tooSmall } from './nodeFilters.js';
-import { lookupBy } from '../runtime/lookup.js';
 import { allocatableOf, requestsOf, requestsOfAll } from './requests.js';
 import { namespaceOf, type Scene } from './scene.js';
-import { keysOfLabels, keysOfSelector } from './selectors.js';
+import { lookupBySelector, selectedAmong } from './selectors.js';
 import { spreadTooFar } from './spread.js';
 import { volumesElsewhere } from './volumeFilters.js';
 
@@ -24,9 +23,7 @@ const FILTERS: Filter[] = [
   keptApart,
 ];
 
-const podsByAntiAffinity = lookupBy<Pod>((pod) =>
-  antiAffinityOf(pod).flatMap((term) => keysOfSelector(term.labelSelector)),
-);
+const podsByAntiAffinity = lookupBySelector<Pod>((pod) => antiAffinityOf(pod).map((term) => term.labelSelector));
 
 /** Why the pod cannot run on the node; undefined if it can. The scene must not include the pod itself. */
 export function whyNot(pod: Pod, node: Node, scene: Scene): string | undefined {
@@ -56,9 +53,9 @@ export function keptApart(pod: Pod, node: Node, scene: Scene): string | undefine
       if (domain === undefined || domainOf(running, term.topologyKey, scene) !== domain) return false;
       return scene.matches(term, namespaceOf(owner), target);
     });
-  const avoided = antiAffinityOf(pod).flatMap((term) => scene.selectedBy(term.labelSelector));
+  const avoided = antiAffinityOf(pod).flatMap((term) => scene.podsBy(selectedAmong, term.labelSelector));
   if (avoided.some((other) => repels(pod, other, other))) return 'pod anti-affinity';
-  const avoiding = scene.podsBy(podsByAntiAffinity, keysOfLabels(pod));
+  const avoiding = scene.podsBy(podsByAntiAffinity, pod.metadata.labels);
   return avoiding.some((other) => repels(other, pod, other)) ? "another pod's anti-affinity" : undefined;
 }
 
@@ -68,7 +65,7 @@ function antiAffinityOf({ spec }: Pod): V1PodAffinityTerm[] {
 
 /** The value of the topology key on the node that a pod runs on. */
 function domainOf(pod: Pod, key: string, scene: Scene): string | undefined {
-  return scene.node(pod.spec?.nodeName)?.metadata.labels?.[key];
+  return scene.node(scene.nodeNameOf(pod))?.metadata.labels?.[key];
 }
 
 /** All terms must match the same pods. The first pod of a group with affinity to itself may start without others. */
@@ -80,7 +77,7 @@ function missesAffinity(pod: Pod, node: Node, scene: Scene): string | undefined 
   const lacking = terms.find(({ topologyKey }) => !(topologyKey in labels));
   if (lacking) return `pod affinity: no label ${lacking.topologyKey}`;
   const matching = scene
-    .selectedBy(terms[0]?.labelSelector)
+    .podsBy(selectedAmong, terms[0]?.labelSelector)
     .filter((other) => terms.every((term) => scene.matches(term, namespace, other)));
   const near = terms.every(({ topologyKey }) =>
     matching.some((other) => domainOf(other, topologyKey, scene) === labels[topologyKey]),

@@ -1,4 +1,5 @@
 import type { Node, Pod } from '../clients/kubernetesObjects.js';
+import { onceForEach } from './onceForEach.js';
 
 /** Amounts by resource: CPU in thousandths of a core, everything else in whole units. */
 export type Amounts = Record<string, number>;
@@ -6,32 +7,11 @@ export type Amounts = Record<string, number>;
 /** Resources that can be requested for the whole pod instead of for each container. */
 const POD_LEVEL = /^(cpu|memory|hugepages-.*)$/;
 
-const cache = new WeakMap<object, Amounts>();
-
 /**
  * The requests of a pod: the sum of its containers, or more if an init container needs more during the start. Sidecars
  * (init containers that keep running) count in both cases. Source: k8s.io/component-helpers/resource PodRequests.
  */
-export function requestsOf(pod: Pod): Amounts {
-  return cached(pod, compute);
-}
-
-/** The list must not change afterwards. */
-export function requestsOfAll(pods: Pod[]): Amounts {
-  return cached(pods, (all) => all.map(requestsOf).reduce(addAmounts, {}));
-}
-
-export function allocatableOf(node: Node): Amounts {
-  return cached(node, ({ status }) => amounts(status?.allocatable));
-}
-
-function cached<Of extends object>(of: Of, read: (of: Of) => Amounts): Amounts {
-  const found = cache.get(of) ?? read(of);
-  cache.set(of, found);
-  return found;
-}
-
-function compute({ spec = {} }: Pod): Amounts {
+export const requestsOf = onceForEach(({ spec = {} }: Pod): Amounts => {
   const running: Amounts = {};
   for (const container of spec.containers ?? []) addAmounts(running, amounts(container.resources?.requests));
   const sidecars: Amounts = {};
@@ -50,7 +30,11 @@ function compute({ spec = {} }: Pod): Amounts {
   for (const [resource, text] of Object.entries(spec.resources?.requests ?? {}))
     if (POD_LEVEL.test(resource)) running[resource] = quantity(resource, text);
   return addAmounts(running, amounts(spec.overhead));
-}
+});
+
+export const requestsOfAll = onceForEach((pods: Pod[]): Amounts => pods.map(requestsOf).reduce(addAmounts, {}));
+
+export const allocatableOf = onceForEach(({ status }: Node): Amounts => amounts(status?.allocatable));
 
 export function amounts(texts: Record<string, string> = {}): Amounts {
   return Object.fromEntries(Object.entries(texts).map(([resource, text]) => [resource, quantity(resource, text)]));

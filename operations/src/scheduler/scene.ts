@@ -1,4 +1,4 @@
-import type { V1LabelSelector, V1PodAffinityTerm, V1Taint } from '@kubernetes/client-node';
+import type { V1PodAffinityTerm, V1Taint } from '@kubernetes/client-node';
 import { groupBy } from 'es-toolkit/array/groupBy';
 import type {
   Volume,
@@ -11,8 +11,9 @@ import type {
   Budget,
 } from '../clients/kubernetesObjects.js';
 import { hasEnded } from '../clients/podLife.js';
-import { type Lookup, lookupBy } from '../runtime/lookup.js';
-import { keysOfLabels, keysOfSelector, selects } from './selectors.js';
+import { lookupBy } from '../runtime/lookup.js';
+import { onceForEach } from './onceForEach.js';
+import { lookupBySelector, selectedAmong, selects } from './selectors.js';
 
 /** The taint of a cordoned node. */
 export const CORDON: V1Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
@@ -29,57 +30,50 @@ export interface SceneObjects {
   csiNodes: CsiNode[];
 }
 
-const byName = lookupBy<KubeObject>(({ metadata }) => [metadata.name]);
-const podsByLabel = lookupBy<Pod>(keysOfLabels);
-const budgetsBySelector = lookupBy<Budget>(({ spec }) => keysOfSelector(spec?.selector));
+const byName = lookupBy<KubeObject>((object) => [object.metadata.name, `${namespaceOf(object)}/${object.metadata.name}`]);
+const runningAmong = onceForEach((pods: Pod[]) => pods.filter((pod) => pod.spec?.nodeName !== undefined && !hasEnded(pod)));
+export const podsByNode = lookupBy<Pod>((pod) => [nodeOf(pod)]);
+const budgetsBySelector = lookupBySelector<Budget>(({ spec }) => [spec?.selector]);
 
-/** The state of a cluster for the scheduler's filters. `without` returns a copy, which shares the indexes. */
+/** The state of a cluster for the scheduler's filters. All scenes of the same pods share their indexes. */
 export class Scene {
   readonly nodes: Node[];
   private readonly byNode: Map<string, Pod[]>;
-  /** The pods of the first scene, and how those of this copy differ from them. */
-  private readonly first: Pod[];
-  private gone: ReadonlySet<Pod>;
-  private placed: Pod[];
+  /** The running pods, and the nodes of those that this copy has moved. Undefined: it runs nowhere. */
+  private readonly running: Pod[];
+  private readonly moved: Map<Pod, string | undefined>;
 
   constructor(
-    private readonly objects: SceneObjects,
+    readonly objects: SceneObjects,
     original?: Scene,
   ) {
     this.nodes = objects.nodes;
-    this.first = original?.first ?? objects.pods.filter(usesResources);
-    this.byNode = new Map(original?.byNode ?? Object.entries(groupBy(this.first, nodeOf)));
-    this.gone = original?.gone ?? new Set();
-    this.placed = original?.placed ?? [];
+    this.running = runningAmong(objects.pods);
+    this.byNode = new Map(original?.byNode ?? Object.entries(groupBy(this.running, nodeOf)));
+    this.moved = new Map(original?.moved);
   }
 
   /** The same cluster without these pods, and with these nodes cordoned. */
   without(pods: Pod[], cordoned: string[] = []): Scene {
     const nodes = this.nodes.map((node) => (cordoned.includes(node.metadata.name) ? closed(node) : node));
     const copy = new Scene({ ...this.objects, nodes }, this);
-    copy.gone = new Set([...this.gone, ...pods]);
+    for (const pod of pods) copy.moved.set(pod, undefined);
     for (const node of new Set(pods.map(nodeOf))) copy.byNode.set(node, copy.present(this.podsOn(node)));
     return copy;
   }
 
-  /** Changes this scene: the pod runs on that node. */
+  /** Changes this scene: a pod that `without` has removed runs on that node. */
   place(pod: Pod, nodeName: string): void {
-    const running = { ...pod, spec: { ...pod.spec, nodeName } };
-    this.placed = [...this.placed, running];
-    this.byNode.set(nodeName, [...this.podsOn(nodeName), running]);
+    this.moved.set(pod, nodeName);
+    this.byNode.set(nodeName, [...this.podsOn(nodeName), pod]);
   }
 
-  get pods(): Pod[] {
-    return this.present([...this.first, ...this.placed]);
+  nodeNameOf(pod: Pod): string | undefined {
+    return this.moved.has(pod) ? this.moved.get(pod) : pod.spec?.nodeName;
   }
 
-  podsBy(lookup: Lookup<Pod>, keys: string[]): Pod[] {
-    return this.present([...lookup(this.first, keys), ...lookup(this.placed, keys)]);
-  }
-
-  /** In all namespaces. */
-  selectedBy(selector: V1LabelSelector | undefined): Pod[] {
-    return this.podsBy(podsByLabel, keysOfSelector(selector)).filter((pod) => selects(selector, pod.metadata.labels));
+  podsBy<Keys>(lookup: (pods: readonly Pod[], keys: Keys) => Pod[], keys: Keys): Pod[] {
+    return this.present(lookup(this.running, keys));
   }
 
   node(name: string | undefined): Node | undefined {
@@ -91,7 +85,7 @@ export class Scene {
   }
 
   claim(namespace: string, name: string): VolumeClaim | undefined {
-    return withName(this.objects.claims, name).find(({ metadata }) => metadata.namespace === namespace);
+    return withName(this.objects.claims, `${namespace}/${name}`)[0];
   }
 
   volumeOf(claim: VolumeClaim | undefined): Volume | undefined {
@@ -99,11 +93,11 @@ export class Scene {
   }
 
   storageClass(name: string | undefined): StorageClass | undefined {
-    return this.objects.classes.find(({ metadata }) => metadata.name === name);
+    return withName(this.objects.classes, name)[0];
   }
 
   csiNode(name: string): CsiNode | undefined {
-    return this.objects.csiNodes.find(({ metadata }) => metadata.name === name);
+    return withName(this.objects.csiNodes, name)[0];
   }
 
   /** Whether an affinity term of a pod in namespace `home` matches `other`. */
@@ -116,7 +110,7 @@ export class Scene {
   }
 
   private present(pods: Pod[]): Pod[] {
-    return pods.filter((pod) => !this.gone.has(pod));
+    return pods.filter((pod) => this.nodeNameOf(pod) !== undefined);
   }
 }
 
@@ -128,26 +122,23 @@ export function namespaceOf({ metadata }: KubeObject): string {
   return metadata.namespace ?? 'default';
 }
 
-function usesResources(pod: Pod): boolean {
-  return pod.spec?.nodeName !== undefined && !hasEnded(pod);
-}
-
 /** A node after `kubectl cordon`. The node lifecycle controller adds the taint. */
 function closed(node: Node): Node {
   const taints = (node.spec?.taints ?? []).filter(({ key }) => key !== CORDON.key);
   return { ...node, spec: { ...node.spec, unschedulable: true, taints: [...taints, CORDON] } };
 }
 
+/** @param name also as NAMESPACE/NAME. */
 export function withName<T extends KubeObject>(objects: readonly T[], name = ''): T[] {
   return byName(objects, [name]);
 }
 
 export function budgetsOf(pod: Pod, budgets: readonly Budget[]): Budget[] {
-  return budgetsBySelector(budgets, keysOfLabels(pod)).filter((budget) => covers(budget, pod));
+  return budgetsBySelector(budgets, pod.metadata.labels).filter((budget) => covers(budget, pod));
 }
 
 export function coveredBy(budget: Budget, pods: readonly Pod[]): Pod[] {
-  return podsByLabel(pods, keysOfSelector(budget.spec?.selector)).filter((pod) => covers(budget, pod));
+  return selectedAmong(pods, budget.spec?.selector).filter((pod) => covers(budget, pod));
 }
 
 export function covers(budget: Budget, pod: Pod): boolean {

@@ -1,3 +1,7 @@
+import { uniqBy } from 'es-toolkit/array/uniqBy';
+import { memoize } from 'es-toolkit/function/memoize';
+import { lookupBy } from '../runtime/lookup.js';
+import { onceForEach } from './onceForEach.js';
 import type { KubeObject, Node } from '../clients/kubernetesObjects.js';
 import type { V1LabelSelector, V1NodeSelectorRequirement, V1NodeSelectorTerm } from '@kubernetes/client-node';
 
@@ -10,15 +14,38 @@ export function selects(selector: V1LabelSelector | undefined, labels: Labels = 
   return equal && (selector.matchExpressions ?? []).every((requirement) => meets(requirement, labels));
 }
 
-/** Keys for an index. Labels that a selector matches share at least one key with it. Every object has the empty key. */
-export function keysOfLabels({ metadata }: KubeObject): string[] {
-  return ['', ...Object.entries(metadata.labels ?? {}).map(([key, value]) => `${key}=${value}`)];
+/*
+ * An index has the values of all labels that a selector names. One label is not enough, because many applications share
+ * each of Helm's. The selectors of a cluster use only a few combinations of names.
+ */
+
+function keyOf(names: string[], labels: Labels = {}): string {
+  return names.map((name) => `${name}=${labels[name]}`).join();
 }
 
-export function keysOfSelector({ matchLabels = {}, matchExpressions = [] }: V1LabelSelector = {}): string[] {
-  const [label] = Object.entries(matchLabels);
+/** The labels that a selector matches have one of these keys. */
+function indexOf({ matchLabels = {}, matchExpressions = [] }: V1LabelSelector = {}) {
   const among = matchExpressions.find(({ operator }) => operator === 'In');
-  return label ? [label.join('=')] : (among?.values?.map((value) => `${among.key}=${value}`) ?? ['']);
+  const wanted = among?.values?.map((value) => ({ ...matchLabels, [among.key]: value })) ?? [matchLabels];
+  const names = Object.keys(wanted[0] ?? {});
+  return { names, keys: wanted.map((labels) => keyOf(names, labels)) };
+}
+
+const lookupByLabels = memoize((names: string[]) => lookupBy<KubeObject>(({ metadata }) => [keyOf(names, metadata.labels)]), {
+  getCacheKey: String,
+});
+
+export function selectedAmong<T extends KubeObject>(objects: readonly T[], selector: V1LabelSelector | undefined): T[] {
+  const { names, keys } = indexOf(selector);
+  return lookupByLabels(names)(objects, keys).filter(({ metadata }) => selects(selector, metadata.labels));
+}
+
+/** @returns a lookup of the objects whose selectors may match some labels. */
+export function lookupBySelector<T>(selectorsOf: (object: T) => (V1LabelSelector | undefined)[]) {
+  const lookup = lookupBy<T>((object) => selectorsOf(object).flatMap((selector) => indexOf(selector).keys));
+  const namesOf = (selector: V1LabelSelector | undefined): string[] => indexOf(selector).names;
+  const namesIn = onceForEach((objects: readonly T[]) => uniqBy(objects.flatMap(selectorsOf).map(namesOf), String));
+  return (objects: readonly T[], labels?: Labels): T[] => lookup(objects, namesIn(objects).map((names) => keyOf(names, labels)));
 }
 
 export function isEmptySelector(selector: V1LabelSelector): boolean {

@@ -3,7 +3,7 @@ import type { Pod, Node } from '../clients/kubernetesObjects.js';
 import type { V1TopologySpreadConstraint as Constraint } from '@kubernetes/client-node';
 import { isSelected, untolerated } from './nodeFilters.js';
 import { namespaceOf, type Scene } from './scene.js';
-import { isEmptySelector, selects } from './selectors.js';
+import { isEmptySelector, selectedAmong, selects } from './selectors.js';
 
 /**
  * The hard constraints of PodTopologySpread. By default, a cordoned node counts as a domain: a drained node has no
@@ -41,7 +41,7 @@ function completed(constraint: Constraint, labels: Record<string, string> = {}):
 
 function countDomains(pod: Pod, constraint: Constraint, all: Constraint[], scene: Scene): Map<string, number> {
   const counts = new Map<string, number>();
-  const onNode = countBy(matching(constraint, namespaceOf(pod), scene), ({ spec }) => spec?.nodeName ?? '');
+  const onNode = countBy(matching(constraint, namespaceOf(pod), scene), (one) => scene.nodeNameOf(one) ?? '');
   for (const node of scene.nodes) {
     const { labels = {}, name } = node.metadata;
     if (!all.every(({ topologyKey }) => topologyKey in labels)) continue;
@@ -60,6 +60,6 @@ function counted(pod: Pod, constraint: Constraint, node: Node): boolean {
 
 function matching({ labelSelector }: Constraint, namespace: string, scene: Scene): Pod[] {
   if (!labelSelector || isEmptySelector(labelSelector)) return [];
-  const selected = scene.selectedBy(labelSelector);
+  const selected = scene.podsBy(selectedAmong, labelSelector);
   return selected.filter((pod) => pod.metadata.deletionTimestamp === undefined && namespaceOf(pod) === namespace);
 }

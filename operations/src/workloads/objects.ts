@@ -1,5 +1,7 @@
 import type { Volume, Pod, VolumeClaim, Node } from '../clients/kubernetesObjects.js';
 import { hasEnded } from '../clients/podLife.js';
+import { lookupBy } from '../runtime/lookup.js';
+import { onceForEach } from '../scheduler/onceForEach.js';
 import { quantity } from '../scheduler/requests.js';
 import { matchesTerms } from '../scheduler/selectors.js';
 
@@ -33,7 +35,7 @@ export function podController({ metadata }: Pod) {
 }
 
 /** `Deployment media/plex`: the name that people know a pod by. */
-export function workloadOf(pod: Pod): string {
+export const workloadOf = onceForEach((pod: Pod): string => {
   const { namespace = 'default', name, labels = {} } = pod.metadata;
   const owner = podController(pod);
   if (!owner) return `pod ${namespace}/${name}`;
@@ -44,11 +46,13 @@ export function workloadOf(pod: Pod): string {
   if (owner.kind !== 'ReplicaSet' || hash === undefined) return `${owner.kind} ${namespace}/${owner.name}`;
   const parent = owner.name.endsWith(`-${hash}`) ? owner.name.slice(0, -hash.length - 1) : owner.name;
   return `${ofArgo === undefined ? 'Deployment' : 'Rollout'} ${namespace}/${parent}`;
-}
+});
+
+const podsByVolume = lookupBy(volumesOf);
 
 /** Workloads whose pods use a claim, wherever they run. @param claim NAMESPACE/NAME */
 export function usersOf(claim: string, { pods }: ClusterObjects): string[] {
-  return [...new Set(pods.filter((pod) => usesVolume(pod, claim)).map(workloadOf))];
+  return [...new Set(podsByVolume(pods, [claim]).map(workloadOf))];
 }
 
 /** No drain evicts it: a static pod, or one of a DaemonSet. */
@@ -62,16 +66,20 @@ export function isStatic({ metadata }: Pod): boolean {
 
 /** Workloads that still use a claim on the node after its drain. */
 export function stayingUsers(claim: string, node: string, cluster: ClusterObjects): string[] {
-  return usersOf(claim, { ...cluster, pods: podsOfNode(node, cluster).filter(staysOnNode) });
+  const pods = podsByVolume(cluster.pods, [claim]);
+  return usersOf(claim, { ...cluster, pods: podsOfNode(node, { ...cluster, pods }).filter(staysOnNode) });
 }
 
 /** @param volume the name of a `LastCopy` */
-export function usesVolume({ metadata: { namespace = 'default' }, spec }: Pod, volume: string): boolean {
-  return (spec?.volumes ?? []).some(
-    ({ persistentVolumeClaim: claim, hostPath }) =>
-      (claim && `${namespace}/${claim.claimName}` === volume) ||
-      (hostPath && `${namespace}:${withoutEndSlash(hostPath.path)}` === volume),
-  );
+export function usesVolume(pod: Pod, volume: string): boolean {
+  return volumesOf(pod).includes(volume);
+}
+
+function volumesOf({ metadata: { namespace = 'default' }, spec }: Pod): string[] {
+  return (spec?.volumes ?? []).flatMap(({ persistentVolumeClaim: claim, hostPath }) => {
+    if (claim) return `${namespace}/${claim.claimName}`;
+    return hostPath ? `${namespace}:${withoutEndSlash(hostPath.path)}` : [];
+  });
 }
 
 export function withoutEndSlash(path: string): string {

@@ -2,7 +2,7 @@ import { groupBy } from 'es-toolkit/array/groupBy';
 import type { VolumeClaim, Pod } from '../clients/kubernetesObjects.js';
 import { isLiving } from '../clients/podLife.js';
 import { lookupBy } from '../runtime/lookup.js';
-import { namespaceOf, withName } from '../scheduler/scene.js';
+import { namespaceOf, podsByNode, withName } from '../scheduler/scene.js';
 import { podController, workloadOf } from './objects.js';
 
 /** Looks pods up by the names of their workloads. */
@@ -15,7 +15,7 @@ export function byWorkload(pods: readonly Pod[]): Map<string, Pod[]> {
 
 /** The pods on the node, and the other pods of their workloads. */
 export function withSiblings(node: string, pods: readonly Pod[]): Pod[] {
-  return podsOfWorkloads(pods, pods.filter(({ spec }) => spec?.nodeName === node).map(workloadOf));
+  return podsOfWorkloads(pods, podsByNode(pods, [node]).map(workloadOf));
 }
 
 /** Whether a controller keeps such a pod running on some node. A task ends, and a daemon belongs to its node. */
@@ -41,8 +41,8 @@ export function boundClaims(pod: Pod, claims: readonly VolumeClaim[]): VolumeCla
     ephemeral ? `${pod.metadata.name}-${name}` : persistentVolumeClaim?.claimName,
   );
   return [...new Set(names)]
-    .flatMap((name) => withName(claims, name))
-    .filter((claim) => namespaceOf(claim) === namespaceOf(pod) && claim.spec?.volumeName);
+    .flatMap((name = '') => withName(claims, `${namespaceOf(pod)}/${name}`))
+    .filter(({ spec }) => spec?.volumeName);
 }
 
 /** Identifies a pod, also if its successor has the same name. */

@@ -75,8 +75,9 @@ class GeneratedCluster {
     ]);
     this.addPods({ name, namespace, kind, labels, nodes }, placement);
     const template = { metadata: { labels }, spec: { ...placement, containers: [this.container(name)] } };
+    const spec = { replicas, selector, template, ...(hasVolumes && { podManagementPolicy: 'OrderedReady' }) };
     const status = { replicas, readyReplicas: replicas, availableReplicas: replicas, updatedReplicas: replicas };
-    this.add(`apps/${kind.toLowerCase()}s`, { name, namespace }, { spec: { replicas, selector, template }, status });
+    this.add(`apps/${kind.toLowerCase()}s`, { name, namespace }, { spec, status });
     this.add('/services', { name, namespace }, { spec: { type: 'ClusterIP', selector: labels } });
     if (index > 0 && !random.chance(0.4)) return;
     const allowed = index === 0 ? 0 : 1;

@@ -1,35 +1,24 @@
 import { sum } from 'es-toolkit/math/sum';
-import { type Budget, type Pod, namespacedName } from '../../clients/kubernetesObjects.js';
-import { isLiving } from '../../clients/podLife.js';
-import { covers, namespaceOf, type Scene } from '../../scheduler/scene.js';
+import { type Budget, namespacedName } from '../../clients/kubernetesObjects.js';
+import { budgetsOf, coveredBy, namespaceOf, type Scene } from '../../scheduler/scene.js';
 import { podController } from '../../workloads/objects.js';
-import { isRecreated } from '../rules/pods/pods.js';
-import { fitOf, withoutRoom } from '../../scheduler/fit.js';
+import { type Drain, isRecreated } from '../rules/pods/pods.js';
+import { withoutRoom } from '../../scheduler/fit.js';
 import { listed } from '../../runtime/errors.js';
 import { counted } from '../../runtime/words.js';
-
-/** The pods that the drain of a node evicts. */
-export interface LeavingPods {
-  node: string;
-  evict: Pod[];
-}
 
 /** Rook's `app` labels of pods that hold data or belong to the quorum. */
 const CEPH = ['rook-ceph-osd', 'rook-ceph-mon'];
 
 /** Why a node must be replaced alone because of its pods. */
-export function workloadAlone({ node, evict }: LeavingPods, scene: Scene): string | undefined {
-  const emptied = scene.without(evict, [node]);
-  const recreated = evict.filter(isRecreated);
-  const fits = recreated.map((pod) => ({ pod, nodes: fitOf(pod, emptied) }));
-  const unplaceable = fits.filter(({ nodes }) => nodes.length === 0).map(({ pod }) => namespacedName(pod));
-  if (unplaceable.length > 0) return `${listed(unplaceable)} cannot run on another node`;
-  const returning = fits.filter(({ nodes }) => nodes.includes(node)).map(({ pod }) => namespacedName(pod));
+export function workloadAlone({ node, recreated, fits, unplaceable }: Drain): string | undefined {
+  if (unplaceable.length > 0) return `${listed(unplaceable.map(namespacedName))} cannot run on another node`;
+  const returning = recreated.filter((pod) => fits.get(pod)?.includes(node)).map(namespacedName);
   return returning.length > 0 ? `${listed(returning)} may return to it during the drain` : undefined;
 }
 
 /** Why nodes cannot be drained together. */
-export function workloadConflict(leaving: LeavingPods[], budgets: Budget[], scene: Scene): string | undefined {
+export function workloadConflict(leaving: Drain[], budgets: Budget[], scene: Scene): string | undefined {
   return (
     budgetConflict(leaving, budgets) ??
     unguardedConflict(leaving, budgets) ??
@@ -39,9 +28,9 @@ export function workloadConflict(leaving: LeavingPods[], budgets: Budget[], scen
 }
 
 /** A budget must allow to evict the pods of all nodes at once. Otherwise, the second drain waits for the first node. */
-function budgetConflict(leaving: LeavingPods[], budgets: Budget[]): string | undefined {
+function budgetConflict(leaving: Drain[], budgets: Budget[]): string | undefined {
   for (const budget of budgets) {
-    const counts = leaving.map(({ evict }) => evict.filter((pod) => isLiving(pod) && covers(budget, pod)).length);
+    const counts = leaving.map(({ evict }) => coveredBy(budget, evict).length);
     const all = sum(counts);
     const allowed = budget.status?.disruptionsAllowed ?? 0;
     if (counts.filter((count) => count > 0).length > 1 && all > allowed)
@@ -51,10 +40,10 @@ function budgetConflict(leaving: LeavingPods[], budgets: Budget[]): string | und
 }
 
 /** Without a budget, nothing prevents the second drain from evicting a workload's last pod. */
-function unguardedConflict(leaving: LeavingPods[], budgets: Budget[]): string | undefined {
+function unguardedConflict(leaving: Drain[], budgets: Budget[]): string | undefined {
   const owners = new Map<string, string>();
   for (const { node, evict } of leaving) {
-    for (const pod of evict.filter((one) => isLiving(one) && !budgets.some((budget) => covers(budget, one)))) {
+    for (const pod of evict.filter((one) => budgetsOf(one, budgets).length === 0)) {
       const owner = podController(pod);
       if (!owner) continue;
       const workload = `${owner.kind} ${namespaceOf(pod)}/${owner.name}`;
@@ -67,14 +56,14 @@ function unguardedConflict(leaving: LeavingPods[], budgets: Budget[]): string | 
 }
 
 /** A Ceph cluster tolerates the loss of only one host. */
-export function cephConflict(leaving: LeavingPods[], scene: Scene): string | undefined {
+export function cephConflict(leaving: Drain[], scene: Scene): string | undefined {
   const holders = leaving.filter(({ node }) =>
     scene.podsOn(node).some(({ metadata }) => CEPH.includes(metadata.labels?.['app'] ?? '')),
   );
   return holders.length > 1 ? `${holders.map(({ node }) => node).join(', ')} all run Ceph OSDs or monitors` : undefined;
 }
 
-function roomConflict(leaving: LeavingPods[], scene: Scene): string | undefined {
+function roomConflict(leaving: Drain[], scene: Scene): string | undefined {
   const names = leaving.map(({ node }) => node);
   const evict = leaving.flatMap((one) => one.evict);
   const left = withoutRoom(evict.filter(isRecreated), scene.without(evict, names), names);

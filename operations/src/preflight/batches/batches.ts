@@ -1,11 +1,12 @@
-import { judgePod } from '../../workloads/podFilters.js';
+import { memoize } from 'es-toolkit/function/memoize';
 import { holds } from '../../clients/kubernetesObjects.js';
-import { isLiving } from '../../clients/podLife.js';
 import { hostConflict, storageAlone, storageConflict } from './batchStorage.js';
-import { workloadAlone, workloadConflict, type LeavingPods } from './batchWorkloads.js';
+import { workloadAlone, workloadConflict } from './batchWorkloads.js';
 import type { PreflightRequest, NodeChange } from '../request.js';
+import { predictDrain } from '../rules/pods/pods.js';
 import { Scene } from '../../scheduler/scene.js';
-import type { ClusterSnapshot } from '../snapshot.js';
+import { valueOf } from '../../runtime/read.js';
+import type { ClusterSnapshot, KubernetesState } from '../snapshot.js';
 
 /** Nodes that can be replaced at the same time. */
 export interface Batch {
@@ -58,15 +59,17 @@ interface Candidate {
 }
 
 class BatchPlanner {
-  private readonly scene: Scene | undefined;
-  private readonly reasons = new Map<NodeChange, string | undefined>();
+  private readonly workloads: ReturnType<typeof workloadsIn> | undefined;
+  /** Why a node must be replaced alone, regardless of the other nodes. */
+  private readonly whyAlone = memoize((change: NodeChange) => this.reasonAlone(change));
 
   constructor(
     private readonly snapshot: ClusterSnapshot,
     private readonly request: PreflightRequest,
     private readonly apart: readonly string[],
   ) {
-    this.scene = 'value' in snapshot.kubernetes ? new Scene(snapshot.kubernetes.value) : undefined;
+    const state = valueOf(snapshot.kubernetes);
+    this.workloads = state && workloadsIn(state, request);
   }
 
   next([first, ...others]: Candidate[], limit: number): Batch {
@@ -86,18 +89,12 @@ class BatchPlanner {
     return indexes.length > 1 ? { indexes } : { indexes, alone: why };
   }
 
-  /** Why a node must be replaced alone, regardless of the other nodes. */
-  private whyAlone(change: NodeChange): string | undefined {
-    if (!this.reasons.has(change)) this.reasons.set(change, this.reasonAlone(change));
-    return this.reasons.get(change);
-  }
-
   private reasonAlone(change: NodeChange): string | undefined {
     const { name, role, action } = change;
     if (role === 'controlplane') return 'control planes are replaced one at a time';
     if (this.apart.includes(name)) return 'prox-ops itself runs on it';
     if (action !== 'replace') return `only replacements can run in parallel, but the action of ${name} is '${action}'`;
-    return this.notInService(name) ?? storageAlone(change, this.snapshot, this.request) ?? this.workloadAlone(name);
+    return this.notInService(name) ?? storageAlone(change, this.snapshot, this.request) ?? this.workloads?.alone(name);
   }
 
   /** A node with problems is replaced alone, because they may affect other nodes. */
@@ -112,30 +109,22 @@ class BatchPlanner {
     return node.spec?.unschedulable === true ? `${name} is cordoned` : undefined;
   }
 
-  private workloadAlone(name: string): string | undefined {
-    return this.scene && workloadAlone(this.leaving(name, this.scene), this.scene);
-  }
-
   /** Why these nodes cannot be replaced together, although none of them must be replaced alone. */
   private conflict(changes: NodeChange[]): string | undefined {
     const names = changes.map(({ name }) => name);
     return (
       storageConflict(changes, this.snapshot, this.request.settings) ??
       hostConflict(changes, this.snapshot, this.request) ??
-      this.workloadConflict(names)
+      this.workloads?.conflict(names)
     );
   }
+}
 
-  private workloadConflict(names: string[]): string | undefined {
-    const { kubernetes } = this.snapshot;
-    if (!this.scene || 'trouble' in kubernetes) return 'the Kubernetes API does not answer';
-    const { scene } = this;
-    const leaving = names.map((name) => this.leaving(name, scene));
-    return workloadConflict(leaving, kubernetes.value.budgets, scene);
-  }
-
-  private leaving(node: string, scene: Scene): LeavingPods {
-    const pods = scene.podsOn(node).filter(isLiving);
-    return { node, evict: pods.filter((pod) => judgePod(pod, this.request.settings) === 'evict') };
-  }
+function workloadsIn(state: KubernetesState, { settings }: PreflightRequest) {
+  const scene = new Scene(state);
+  const drainOf = memoize((node: string) => predictDrain(node, scene, settings, state.controllers));
+  return {
+    alone: (node: string) => workloadAlone(drainOf(node)),
+    conflict: (nodes: string[]) => workloadConflict(nodes.map(drainOf), state.budgets, scene),
+  };
 }

@@ -35,7 +35,8 @@ export function budgetFindings(
   // The eviction API asks no budget for a pod that has not started.
   const running = leaving.evict.filter((pod) => isLiving(pod) && pod.status?.phase !== 'Pending');
   const several = running.flatMap((pod) => twoBudgets(pod, leaving.node, budgets));
-  const single = budgets.flatMap((budget) => {
+  const involved = new Set(running.flatMap((pod) => budgetsOf(pod, budgets)));
+  const single = budgets.filter((budget) => involved.has(budget)).flatMap((budget) => {
     const covered = coveredBy(budget, running).filter((pod) => !isGuardedByStorage(pod) && isGuarded(pod, budget));
     const [first] = covered;
     if (!first || operatorBudgets.includes(namespacedName(budget))) return [];

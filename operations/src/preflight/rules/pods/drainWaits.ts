@@ -1,15 +1,15 @@
 import { isDeclaredOff, isUnreachable, STOP_ITS_VM, stopItsMachine } from '../../../cluster/unreachableNodes.js';
 import { namespacedName, type Pod } from '../../../clients/kubernetesObjects.js';
-import { isServing } from '../../../clients/podLife.js';
+import { isLiving, isServing } from '../../../clients/podLife.js';
 import type { Settings } from '../../../runtime/contract/contract.js';
 import { listed } from '../../../runtime/errors.js';
 import { isAcceptedMissing, subjectOf } from '../../../workloads/accepted.js';
 import { isOnItsWay, lastReplicasOn } from '../../../workloads/lastReplicas.js';
 import { notReadyFor, STARTS_WITHIN, whyPodIsNotReady } from '../../../workloads/podState.js';
-import { FEWEST_MEMBERS, membersOf, boundClaims, byWorkload } from '../../../workloads/replicas.js';
+import { FEWEST_MEMBERS, membersOf, boundClaims, byWorkload, podsOfWorkloads } from '../../../workloads/replicas.js';
 import { findingsAbout, type Finding, type FindingOrList } from '../../../runtime/findings/finding.js';
 import { deleteCommand, type Drain } from './pods.js';
-import { namespaceOf } from '../../../scheduler/scene.js';
+import { namespaceOf, podsByNode, withName } from '../../../scheduler/scene.js';
 import type { KubernetesState } from '../../snapshot.js';
 import { howToAccept, remedyText } from '../../../runtime/findings/remedy.js';
 import { ended, named, capitalized } from '../../../runtime/words.js';
@@ -121,12 +121,11 @@ function lastReplicas(node: string, state: KubernetesState, settings: Settings, 
 
 /** The drain moves members one by one, which does not help those that cannot move. */
 function lostMajorities({ node, recreated, unplaceable, emptied }: Drain, { pods }: KubernetesState): Finding[] {
-  const [all, elsewhere] = [membersOf(pods), membersOf(emptied.pods)];
   return [...membersOf(recreated)].flatMap(([object, here]) => {
-    const size = all.get(object)?.length ?? 0;
+    const size = podsOfWorkloads(pods, [object]).filter(isLiving).length;
     const ready = here.filter(isServing);
     const bound = ready.filter((pod) => unplaceable.includes(pod));
-    const staying = elsewhere.get(object)?.filter(isServing).length ?? 0;
+    const staying = emptied.podsBy(podsOfWorkloads, [object]).filter(isServing).length;
     const moving = ready.length - bound.length;
     // One of those that can move may be on its way while the bound ones are down.
     const left = staying + Math.max(moving - 1, 0);
@@ -144,15 +143,14 @@ function lostMajorities({ node, recreated, unplaceable, emptied }: Drain, { pods
 /** Kubernetes detaches only what a pod has used or the Node lists. It never deletes any other VolumeAttachment. */
 function leftoverAttachments(node: string, state: KubernetesState, now: number): Finding[] {
   const { attachments, pods, claims, volumes, nodes } = state;
-  const here = pods.filter(({ spec }) => spec?.nodeName === node);
-  const used = here.flatMap((pod) => boundClaims(pod, claims)).map(({ spec }) => spec?.volumeName);
-  const { volumesAttached, volumesInUse } = nodes.find(({ metadata }) => metadata.name === node)?.status ?? {};
+  const used = podsByNode(pods, [node]).flatMap((pod) => boundClaims(pod, claims)).map(({ spec }) => spec?.volumeName);
+  const { volumesAttached, volumesInUse } = withName(nodes, node)[0]?.status ?? {};
   const known = [...(volumesAttached ?? []).map(({ name }) => name), ...(volumesInUse ?? [])];
   return attachments.flatMap(({ metadata: { name, creationTimestamp = '', deletionTimestamp }, spec }) => {
     const volume = spec?.source?.persistentVolumeName;
     if (spec?.nodeName !== node || volume === undefined || deletionTimestamp !== undefined) return [];
     if (used.includes(volume) || now - Date.parse(creationTimestamp) < READ_WITHIN) return [];
-    const found = volumes.find(({ metadata }) => metadata.name === volume);
+    const [found] = withName(volumes, volume);
     if (known.includes(`kubernetes.io/csi/${spec.attacher}^${found?.spec?.csi?.volumeHandle}`)) return [];
     return blocker('attachment-left-over', {
       topic: 'storage',

@@ -1,5 +1,5 @@
 import { isUnreachable } from '../../../cluster/unreachableNodes.js';
-import { judgePod } from '../../../workloads/podFilters.js';
+import { judgePod, type PodSettings } from '../../../workloads/podFilters.js';
 import { isProbe } from '../../../checks/probe/manifest.js';
 import { type Pod, namespacedName, holds } from '../../../clients/kubernetesObjects.js';
 import { hasEnded, isLiving, isTerminating } from '../../../clients/podLife.js';
@@ -11,7 +11,8 @@ import { emptyDirLosses } from '../storage/lostEmptyDirs.js';
 import { type Finding, findingsAbout, type FindingOrList } from '../../../runtime/findings/finding.js';
 import type { PreflightRequest } from '../../request.js';
 import { fitOf, withoutRoom } from '../../../scheduler/fit.js';
-import { namespaceOf, type Scene } from '../../../scheduler/scene.js';
+import { onceForEach } from '../../../scheduler/onceForEach.js';
+import { namespaceOf, type Scene, type SceneObjects } from '../../../scheduler/scene.js';
 import { selects } from '../../../scheduler/selectors.js';
 import type { KubernetesState } from '../../snapshot.js';
 import { whyNowhereElse } from '../../../scheduler/causes.js';
@@ -38,14 +39,20 @@ export interface Drain {
   emptied: Scene;
 }
 
+/** The rules, the dry runs and the costs of a plan ask for the same drains of one snapshot. */
+const predictionsOf = onceForEach<SceneObjects, Map<string, Drain>>(() => new Map());
+
 /** @param together all nodes that are away at the same time. */
 export function predictDrain(
   node: string,
   scene: Scene,
-  settings: Settings,
+  settings: PodSettings,
   { sets }: Controllers,
   together = [node],
 ): Drain {
+  const [predictions, key] = [predictionsOf(scene.objects), [node, together, settings.evictUnmanagedPods].join(' ')];
+  const known = predictions.get(key);
+  if (known) return known;
   // A network probe ends within seconds and is not moved.
   const podsOn = (name: string): Pod[] => scene.podsOn(name).filter((pod) => isLiving(pod) && !isProbe(pod));
   const isEvicted = (pod: Pod): boolean => judgePod(pod, settings) === 'evict';
@@ -59,7 +66,9 @@ export function predictDrain(
     sets.get(workloadOf(pod))?.spec?.template?.spec?.nodeName === node ? [node] : fitOf(pod, emptied);
   const fits = new Map(recreated.map((pod) => [pod, fit(pod)]));
   const unplaceable = recreated.filter((pod) => fits.get(pod)?.length === 0);
-  return { node, together, pods, evict, terminating, recreated, fits, unplaceable, emptied };
+  const drain = { node, together, pods, evict, terminating, recreated, fits, unplaceable, emptied };
+  predictions.set(key, drain);
+  return drain;
 }
 
 /** Pods that start on other nodes while this one is away. */

@@ -6,7 +6,7 @@ import { workloadOf } from '../../../workloads/objects.js';
 import { subjectOf } from '../../../workloads/accepted.js';
 import { awaitedBefore } from '../../../workloads/earlierNodes.js';
 import { notReadyFor, STARTS_WITHIN, whyPodIsNotReady } from '../../../workloads/podState.js';
-import { byWorkload } from '../../../workloads/replicas.js';
+import { byWorkload, podsOfWorkloads } from '../../../workloads/replicas.js';
 import { isWorking, servedBy, withoutAccepted } from '../../../workloads/served.js';
 import { findingsAbout, type Finding } from '../../../runtime/findings/finding.js';
 import { type Drain, whyPending } from './pods.js';
@@ -99,8 +99,8 @@ function whyNotCreated(pod: Pod, { controllers, pods }: KubernetesState, now: nu
   const workload = workloadOf(pod);
   if (controllers.sets.get(workload)?.spec?.podManagementPolicy !== 'OrderedReady') return undefined;
   const numberOf = ({ metadata }: Pod): number => Number(metadata.name.split('-').at(-1));
-  const broken = pods
+  const broken = podsOfWorkloads(pods, [workload])
     .filter((other) => isLiving(other) && !isServing(other) && notReadyFor(other, now) >= STARTS_WITHIN)
-    .find((other) => workloadOf(other) === workload && numberOf(other) < numberOf(pod));
+    .find((other) => numberOf(other) < numberOf(pod));
   return broken && `${pod.metadata.name} is not recreated while an earlier pod is broken (${whyPodIsNotReady(broken)})`;
 }

@@ -7,8 +7,7 @@ import { named } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
 import { boundClaims } from '../../../workloads/replicas.js';
 import { ownServer } from './bootNeeds.js';
-import { lookupBy } from '../../../runtime/lookup.js';
-import { withName } from '../../../scheduler/scene.js';
+import { podsByNode, withName } from '../../../scheduler/scene.js';
 import { movingPods, type Drain } from './pods.js';
 import type { KubernetesState } from '../../snapshot.js';
 
@@ -27,7 +26,6 @@ export interface ServedMount {
   servers: Pod[];
 }
 
-const podsByNode = lookupBy<Pod>(({ spec }) => [spec?.nodeName ?? '']);
 const PORTS = { nfs: 2049, smb: 445, iscsi: 3260 };
 
 export function servedMounts(cluster: Cluster): ServedMount[] {

@@ -149,7 +149,7 @@ export class KubernetesClient {
     const options = await this.options(this.current, 'GET', path, { ...query, ...WATCH }).catch(() => undefined);
     if (!options) return;
     await new Promise<void>((resolve) => {
-      const sent = this.request(options);
+      const sent = this.request({ ...options, signal });
       const stop = (): void => void sent.destroy();
       const timer = setTimeout(stop, (WATCH_SECONDS + 5) * 1000);
       sent.on('response', (response) => {
@@ -160,11 +160,8 @@ export class KubernetesClient {
       sent.on('error', () => undefined);
       sent.on('close', () => {
         clearTimeout(timer);
-        signal.removeEventListener('abort', stop);
         resolve();
       });
-      signal.addEventListener('abort', stop, { once: true });
-      if (signal.aborted) stop();
       sent.end();
     });
   }

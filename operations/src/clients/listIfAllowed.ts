@@ -12,10 +12,13 @@ export async function listIfAllowed<T extends KubeObject>(
   path: ApiPath<'list'>,
   query?: Query,
 ): Promise<T[]> {
-  try {
-    return (await kubernetes.list<T>(path, query)) ?? [];
-  } catch (error) {
-    if (error instanceof KubernetesError && error.status === 403) return [];
+  return (await unlessForbidden(kubernetes.list<T>(path, query))) ?? [];
+}
+
+/** Undefined if the credentials do not allow the request. */
+export function unlessForbidden<T>(request: Promise<T>): Promise<T | undefined> {
+  return request.catch((error: unknown) => {
+    if (error instanceof KubernetesError && error.status === 403) return undefined;
     throw error;
-  }
+  });
 }

@@ -62,6 +62,8 @@ type ReadCommand =
   | ['etcd', 'members' | 'snapshot' | 'status', ...string[]]
   | ['service', string];
 
+type Waiting = [deadline: number, signal?: AbortSignal, onOutput?: () => void];
+
 /** The part of the Talos API that steps use. Every request is sent directly to the node, so it needs no other node. */
 export type Talos = Omit<
   TalosCli,
@@ -394,31 +396,19 @@ export class TalosCli {
     return this.read(address, ['get', kind, ...id, '-o', 'json'], QUICK);
   }
 
-  private read(
-    address: string,
-    args: ReadCommand,
-    deadline: number,
-    signal?: AbortSignal,
-    onOutput?: () => void,
-  ): Promise<string> {
-    return this.run(address, args, deadline, signal, onOutput);
+  private read(address: string, args: ReadCommand, ...waiting: Waiting): Promise<string> {
+    return this.run(address, args, ...waiting);
   }
 
   /** ESLint refuses each use of a method that calls this one, except through `writeTo`. */
-  private write(address: string, args: string[], deadline: number, signal?: AbortSignal): Promise<string> {
-    return this.run(address, args, deadline, signal);
+  private write(address: string, args: string[], ...waiting: Waiting): Promise<string> {
+    return this.run(address, args, ...waiting);
   }
 
-  private async run(
-    address: string,
-    args: string[],
-    deadline: number,
-    signal?: AbortSignal,
-    onOutput?: () => void,
-  ): Promise<string> {
+  private run(address: string, args: string[], ...waiting: Waiting): Promise<string> {
     return withSecretFile('talosconfig', this.talosconfig, (path) => {
       const target = ['--talosconfig', path, '--endpoints', address, '--nodes', address];
-      return this.spawn([...args, ...target], deadline, signal, onOutput);
+      return this.spawn([...args, ...target], ...waiting);
     });
   }
 

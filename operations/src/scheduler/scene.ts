@@ -30,8 +30,13 @@ export interface SceneObjects {
   csiNodes: CsiNode[];
 }
 
-const byName = lookupBy<KubeObject>((object) => [object.metadata.name, `${namespaceOf(object)}/${object.metadata.name}`]);
-const runningAmong = onceForEach((pods: Pod[]) => pods.filter((pod) => pod.spec?.nodeName !== undefined && !hasEnded(pod)));
+const byName = lookupBy<KubeObject>((object) => [
+  object.metadata.name,
+  `${namespaceOf(object)}/${object.metadata.name}`,
+]);
+const runningAmong = onceForEach((pods: Pod[]) =>
+  pods.filter((pod) => pod.spec?.nodeName !== undefined && !hasEnded(pod)),
+);
 export const podsByNode = lookupBy<Pod>((pod) => [nodeOf(pod)]);
 const budgetsBySelector = lookupBySelector<Budget>(({ spec }) => [spec?.selector]);
 

@@ -31,9 +31,12 @@ function indexOf({ matchLabels = {}, matchExpressions = [] }: V1LabelSelector = 
   return { names, keys: wanted.map((labels) => keyOf(names, labels)) };
 }
 
-const lookupByLabels = memoize((names: string[]) => lookupBy<KubeObject>(({ metadata }) => [keyOf(names, metadata.labels)]), {
-  getCacheKey: String,
-});
+const lookupByLabels = memoize(
+  (names: string[]) => lookupBy<KubeObject>(({ metadata }) => [keyOf(names, metadata.labels)]),
+  {
+    getCacheKey: String,
+  },
+);
 
 export function selectedAmong<T extends KubeObject>(objects: readonly T[], selector: V1LabelSelector | undefined): T[] {
   const { names, keys } = indexOf(selector);
@@ -45,7 +48,11 @@ export function lookupBySelector<T>(selectorsOf: (object: T) => (V1LabelSelector
   const lookup = lookupBy<T>((object) => selectorsOf(object).flatMap((selector) => indexOf(selector).keys));
   const namesOf = (selector: V1LabelSelector | undefined): string[] => indexOf(selector).names;
   const namesIn = onceForEach((objects: readonly T[]) => uniqBy(objects.flatMap(selectorsOf).map(namesOf), String));
-  return (objects: readonly T[], labels?: Labels): T[] => lookup(objects, namesIn(objects).map((names) => keyOf(names, labels)));
+  return (objects: readonly T[], labels?: Labels): T[] =>
+    lookup(
+      objects,
+      namesIn(objects).map((names) => keyOf(names, labels)),
+    );
 }
 
 export function isEmptySelector(selector: V1LabelSelector): boolean {

@@ -48,7 +48,7 @@ export const workloadOf = onceForEach((pod: Pod): string => {
   return `${ofArgo === undefined ? 'Deployment' : 'Rollout'} ${namespace}/${parent}`;
 });
 
-const podsByVolume = lookupBy(volumesOf);
+export const podsByVolume = lookupBy(volumesOf);
 
 /** Workloads whose pods use a claim, wherever they run. @param claim NAMESPACE/NAME */
 export function usersOf(claim: string, { pods }: ClusterObjects): string[] {

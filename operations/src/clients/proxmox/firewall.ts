@@ -1,5 +1,6 @@
 import { shellWord } from '../../runtime/shellWord.js';
 import { isDeepStrictEqual } from 'node:util';
+import { omit } from 'es-toolkit/object/omit';
 import { guestPath, readPath, type GuestPlace, type Reader } from './reads.js';
 import { ProxmoxError } from './request.js';
 import type { ProxmoxWriter } from './writer.js';
@@ -24,7 +25,7 @@ const SET_BY_PROXMOX = ['digest', 'pos', 'ipversion'];
 /** Undefined if nothing is set. Entries with errors are left out: Proxmox ignores them, and would refuse to create them. */
 export async function readFirewall(api: Reader, vm: GuestPlace): Promise<Firewall | undefined> {
   const path = `${guestPath(vm)}/firewall`;
-  const settable = (entry: Entry): Entry => withoutKeys(entry, SET_BY_PROXMOX);
+  const settable = (entry: Entry): Entry => omit(entry, SET_BY_PROXMOX);
   const list = async (part: string): Promise<Entry[]> =>
     (await readPath<Entry[]>(api, `${path}/${part}`)).filter((entry) => !('errors' in entry)).map(settable);
   const [options, aliases, sets, rules] = await Promise.all([
@@ -36,10 +37,6 @@ export async function readFirewall(api: Reader, vm: GuestPlace): Promise<Firewal
   const ipSets = await Promise.all(sets.map(async (set) => ({ set, members: await list(`ipset/${set['name']}`) })));
   const firewall = { options, aliases, ipSets, rules };
   return isDeepStrictEqual(firewall, NONE) ? undefined : firewall;
-}
-
-export function withoutKeys(entry: Entry, keys: string[]): Entry {
-  return Object.fromEntries(Object.entries(entry).filter(([key]) => !keys.includes(key)));
 }
 
 /** Whether a VM has everything that was saved. It may have more. */

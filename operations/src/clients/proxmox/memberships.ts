@@ -1,4 +1,5 @@
-import { type Firewall, readFirewall, restoreFirewall, withoutKeys } from './firewall.js';
+import { omit } from 'es-toolkit/object/omit';
+import { type Firewall, readFirewall, restoreFirewall } from './firewall.js';
 import { machines } from './guests.js';
 import { ProxmoxError } from './request.js';
 import type { ProxmoxWriter } from './writer.js';
@@ -50,11 +51,11 @@ export class ProxmoxMemberships {
     ]);
     const membershipsOf = (vmId: number): Memberships => {
       const ha = resources.find(({ sid }) => sid === `vm:${vmId}`);
-      const replication = jobs.filter(({ guest }) => guest === vmId).map((job) => withoutKeys(job, SET_BY_PROXMOX));
+      const replication = jobs.filter(({ guest }) => guest === vmId).map((job) => omit(job, SET_BY_PROXMOX));
       const access = entries.filter(({ path }) => path === `/vms/${vmId}`);
       const pool = guests.find(({ vmid }) => vmid === vmId)?.pool;
       return {
-        ...(ha && { ha: withoutKeys(ha, ['digest', 'type', 'errors']) }),
+        ...(ha && { ha: omit(ha, ['digest', 'type', 'errors']) }),
         ...(replication.length > 0 && { replication }),
         ...(pool !== undefined && { pool }),
         ...(access.length > 0 && {

@@ -4,7 +4,7 @@ import { isLiving, isServing } from '../../../clients/podLife.js';
 import type { Settings } from '../../../runtime/contract/contract.js';
 import { driversKeeping, isGuardedByStorage } from '../../../storage/parts.js';
 import type { KubernetesState } from '../../snapshot.js';
-import { usesVolume, workloadOf } from '../../../workloads/objects.js';
+import { podsByVolume, workloadOf } from '../../../workloads/objects.js';
 import { isPrimary } from '../../../workloads/cloudNativePg.js';
 import { notReadyFor, STARTS_WITHIN, whyPodIsNotReady } from '../../../workloads/podState.js';
 import { findingsAbout, type Finding, type FindingOrList } from '../../../runtime/findings/finding.js';
@@ -36,16 +36,18 @@ export function budgetFindings(
   const running = leaving.evict.filter((pod) => isLiving(pod) && pod.status?.phase !== 'Pending');
   const several = running.flatMap((pod) => twoBudgets(pod, leaving.node, budgets));
   const involved = new Set(running.flatMap((pod) => budgetsOf(pod, budgets)));
-  const single = budgets.filter((budget) => involved.has(budget)).flatMap((budget) => {
-    const covered = coveredBy(budget, running).filter((pod) => !isGuardedByStorage(pod) && isGuarded(pod, budget));
-    const [first] = covered;
-    if (!first || operatorBudgets.includes(namespacedName(budget))) return [];
-    if (isDeleted(budget, leaving, state)) return [];
-    const isOfPrimary = coveredBy(budget, pods).filter(isLiving).every(isPrimary);
-    return isOfPrimary && !budget.status?.disruptionsAllowed
-      ? switchover(budget, first, leaving, pods, now)
-      : oneBudget(budget, covered, leaving, pods, now);
-  });
+  const single = budgets
+    .filter((budget) => involved.has(budget))
+    .flatMap((budget) => {
+      const covered = coveredBy(budget, running).filter((pod) => !isGuardedByStorage(pod) && isGuarded(pod, budget));
+      const [first] = covered;
+      if (!first || operatorBudgets.includes(namespacedName(budget))) return [];
+      if (isDeleted(budget, leaving, state)) return [];
+      const isOfPrimary = coveredBy(budget, pods).filter(isLiving).every(isPrimary);
+      return isOfPrimary && !budget.status?.disruptionsAllowed
+        ? switchover(budget, first, leaving, pods, now)
+        : oneBudget(budget, covered, leaving, pods, now);
+    });
   return [...several, ...single];
 }
 
@@ -60,8 +62,8 @@ function isDeleted(
   const claims = volumes.flatMap(({ spec }) =>
     drivers.test(spec?.csi?.driver ?? '') ? `${spec?.claimRef?.namespace}/${spec?.claimRef?.name}` : [],
   );
-  const running = pods.filter((pod) => isLiving(pod) && pod.spec?.nodeName !== undefined && !unplaceable.includes(pod));
-  return !running.some((pod) => claims.some((claim) => usesVolume(pod, claim)));
+  const runs = (pod: Pod): boolean => isLiving(pod) && pod.spec?.nodeName !== undefined && !unplaceable.includes(pod);
+  return !podsByVolume(pods, claims).some(runs);
 }
 
 /** CloudNativePG lets its primary go when all other instances are Ready on other nodes. */

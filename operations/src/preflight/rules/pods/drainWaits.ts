@@ -143,7 +143,9 @@ function lostMajorities({ node, recreated, unplaceable, emptied }: Drain, { pods
 /** Kubernetes detaches only what a pod has used or the Node lists. It never deletes any other VolumeAttachment. */
 function leftoverAttachments(node: string, state: KubernetesState, now: number): Finding[] {
   const { attachments, pods, claims, volumes, nodes } = state;
-  const used = podsByNode(pods, [node]).flatMap((pod) => boundClaims(pod, claims)).map(({ spec }) => spec?.volumeName);
+  const used = podsByNode(pods, [node])
+    .flatMap((pod) => boundClaims(pod, claims))
+    .map(({ spec }) => spec?.volumeName);
   const { volumesAttached, volumesInUse } = withName(nodes, node)[0]?.status ?? {};
   const known = [...(volumesAttached ?? []).map(({ name }) => name), ...(volumesInUse ?? [])];
   return attachments.flatMap(({ metadata: { name, creationTimestamp = '', deletionTimestamp }, spec }) => {

@@ -1,13 +1,14 @@
 import type { V1ValidatingWebhook } from '@kubernetes/client-node';
-import { KubernetesError, type Kubernetes } from '../../../clients/kubernetes.js';
+import type { Kubernetes } from '../../../clients/kubernetes.js';
 import { namespacedName, type EndpointSlice, type KubeObject, type Pod } from '../../../clients/kubernetesObjects.js';
+import { unlessForbidden } from '../../../clients/listIfAllowed.js';
 import { listed } from '../../../runtime/errors.js';
 import { staysOnNode, workloadOf } from '../../../workloads/objects.js';
 import { findingsAbout, type Finding, type FindingOrList } from '../../../runtime/findings/finding.js';
 import { person } from '../../../runtime/findings/ways.js';
 import { sentence } from '../../../runtime/words.js';
 import { movingPods, type Drain } from './pods.js';
-import { namespaceOf } from '../../../scheduler/scene.js';
+import { namespaceOf, withName } from '../../../scheduler/scene.js';
 import { selects } from '../../../scheduler/selectors.js';
 import type { KubernetesState } from '../../snapshot.js';
 
@@ -30,20 +31,16 @@ type Webhook = V1ValidatingWebhook & { servers: string[] };
 
 /** The webhooks whose requests fail while their pods are away. None if the credentials may not list them. */
 export async function readWebhooks(kubernetes: Kubernetes): Promise<Webhook[]> {
-  try {
-    const [validating = [], mutating = [], slices = []] = await Promise.all([
-      kubernetes.list<Configuration>(`${API}/validatingwebhookconfigurations`),
-      kubernetes.list<Configuration>(`${API}/mutatingwebhookconfigurations`),
-      kubernetes.list<EndpointSlice>('/apis/discovery.k8s.io/v1/endpointslices'),
-    ]);
-    return [...validating, ...mutating]
-      .flatMap(({ webhooks = [] }) => webhooks)
-      .filter(({ failurePolicy }) => failurePolicy !== 'Ignore')
-      .map((webhook) => ({ ...webhook, servers: serversOf(webhook, slices) }));
-  } catch (error) {
-    if (error instanceof KubernetesError && error.status === 403) return [];
-    throw error;
-  }
+  const reading = Promise.all([
+    kubernetes.list<Configuration>(`${API}/validatingwebhookconfigurations`),
+    kubernetes.list<Configuration>(`${API}/mutatingwebhookconfigurations`),
+    kubernetes.list<EndpointSlice>('/apis/discovery.k8s.io/v1/endpointslices'),
+  ]);
+  const [validating = [], mutating = [], slices = []] = (await unlessForbidden(reading)) ?? [];
+  return [...validating, ...mutating]
+    .flatMap(({ webhooks = [] }) => webhooks)
+    .filter(({ failurePolicy }) => failurePolicy !== 'Ignore')
+    .map((webhook) => ({ ...webhook, servers: serversOf(webhook, slices) }));
 }
 
 function serversOf({ clientConfig: { service } }: V1ValidatingWebhook, slices: EndpointSlice[]): string[] {
@@ -125,7 +122,7 @@ function isNetworkAgent(pod: Pod): boolean {
 function isAsked(webhook: Webhook, request: keyof typeof RESOURCES, pod: Pod, namespaces: KubeObject[]): boolean {
   const { rules = [], namespaceSelector = {}, objectSelector = {} } = webhook;
   const has = (list: string[] | undefined, wanted: string[]): boolean => wanted.some((one) => list?.includes(one));
-  const namespace = namespaces.find(({ metadata }) => metadata.name === namespaceOf(pod));
+  const [namespace] = withName(namespaces, namespaceOf(pod));
   return (
     rules.some(
       ({ apiGroups, operations, resources, scope }) =>

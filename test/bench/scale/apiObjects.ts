@@ -106,7 +106,11 @@ class GeneratedCluster {
       addresses: [{ type: 'InternalIP', address: `127.30.1.${index + 1}` }],
       nodeInfo: { osImage: 'Talos (v1.13.9)', kubeletVersion: 'v1.36.3' },
     };
-    this.add('/nodes', { name, labels }, { spec: { taints: role.map((key) => ({ key, effect: 'NoSchedule' })) }, status });
+    this.add(
+      '/nodes',
+      { name, labels },
+      { spec: { taints: role.map((key) => ({ key, effect: 'NoSchedule' })) }, status },
+    );
     if (role.length > 0) return;
     const disk = { diskUUID: `disk-${name}`, storageMaximum: 2 ** 42, storageAvailable: 2 ** 41, conditions: READY };
     const disks = { spec: { disks: { data: { path: '/var/mnt/longhorn' } } }, status: { diskStatus: { data: disk } } };
@@ -116,7 +120,13 @@ class GeneratedCluster {
   private container(name: string): object {
     const requests = { cpu: `${10 + this.random.below(200)}m`, memory: `${32 + this.random.below(500)}Mi` };
     const env = range(this.random.below(30)).map((index) => ({ name: `SETTING_${index}`, value: `${name}-${index}` }));
-    return { name: 'app', image: `example.test/${name}:1`, env, resources: { requests }, ports: [{ containerPort: 80 }] };
+    return {
+      name: 'app',
+      image: `example.test/${name}:1`,
+      env,
+      resources: { requests },
+      ports: [{ containerPort: 80 }],
+    };
   }
 
   private addPods({ name, namespace, kind, labels, nodes }: App, placement: object = {}): void {
@@ -132,7 +142,11 @@ class GeneratedCluster {
         ...(kind === 'StatefulSet' ? [this.addVolume(namespace, `data-${pod}`, nodeName)] : []),
       ];
       const metadata = {
-        ...{ name: pod, namespace, labels: { ...labels, ...(kind === 'Deployment' && { 'pod-template-hash': 'abc' }) } },
+        ...{
+          name: pod,
+          namespace,
+          labels: { ...labels, ...(kind === 'Deployment' && { 'pod-template-hash': 'abc' }) },
+        },
         ownerReferences: [{ ...owner, apiVersion: 'apps/v1', controller: true }],
         managedFields: [{ manager: 'kube-controller-manager', fieldsV1 }],
       };
@@ -153,7 +167,11 @@ class GeneratedCluster {
     const [accessModes, status] = [['ReadWriteOnce'], { phase: 'Bound' }];
     const spec = { ...source, accessModes, capacity: { storage: '1Gi' }, claimRef: { namespace, name: claimName } };
     this.add('/persistentvolumes', { name }, { spec, status });
-    this.add('/persistentvolumeclaims', { name: claimName, namespace }, { spec: { volumeName: name, accessModes }, status });
+    this.add(
+      '/persistentvolumeclaims',
+      { name: claimName, namespace },
+      { spec: { volumeName: name, accessModes }, status },
+    );
     if (!isLocal) this.addLonghornVolume(name, node);
     return { name: 'data', persistentVolumeClaim: { claimName } };
   }

@@ -44,7 +44,12 @@ function patch(index: number, random: Random): object {
     { machine: { files: [{ op: 'create', path: `/var/etc/${name}`, content: `${address}\n`.repeat(20) }] } },
     { machine: { kubelet: { extraMounts: [{ source: `/var/${name}`, destination: `/var/${name}`, type: 'bind' }] } } },
     { apiVersion: 'v1alpha1', kind: 'StaticHostConfig', name: address, hostnames: [name] },
-    { apiVersion: 'v1alpha1', kind: 'RegistryMirrorConfig', name: `${name}.test`, endpoints: [{ url: `https://${address}` }] },
+    {
+      apiVersion: 'v1alpha1',
+      kind: 'RegistryMirrorConfig',
+      name: `${name}.test`,
+      endpoints: [{ url: `https://${address}` }],
+    },
   ]);
 }
 
@@ -64,7 +69,13 @@ function stackFile(names: string[], patchFiles: string[], random: Random): strin
     cluster: { name: STACK, vip: '198.18.0.9', subnet: '198.18.0.0/16', gateway: '198.18.0.1' },
     proxmox: {
       endpoint: 'https://127.0.0.1:9',
-      hosts: hosts.map((name) => ({ name, memory: 131072, cores: 64, bridges: ['vmbr0'], storages: ['local', 'tank'] })),
+      hosts: hosts.map((name) => ({
+        name,
+        memory: 131072,
+        cores: 64,
+        bridges: ['vmbr0'],
+        storages: ['local', 'tank'],
+      })),
       storage: 'tank',
       templateIds: { a: 90000, b: 95000 },
     },
@@ -108,5 +119,8 @@ function rollout(runId: string, names: string[], random: Random): object[] {
     ]),
     { type: 'node.finished', node, outcome: 'replaced', ms: 60_000 },
   ];
-  return [{ type: 'run.started', runId, command: 'roll', stack: STACK, holder: 'owner', nodes }, ...names.flatMap(ofNode)];
+  return [
+    { type: 'run.started', runId, command: 'roll', stack: STACK, holder: 'owner', nodes },
+    ...names.flatMap(ofNode),
+  ];
 }

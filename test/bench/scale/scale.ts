@@ -56,7 +56,9 @@ async function measureAll(part: Part, size: number, rows: Row[], failures: strin
     try {
       for (const row of rows) {
         const what = `${size} ${part.input}, ${row.line}`;
-        const usage = await measure(stage, row).catch((error: Error) => void failures.push(`${what}: ${error.message}`));
+        const usage = await measure(stage, row).catch(
+          (error: Error) => void failures.push(`${what}: ${error.message}`),
+        );
         process.stderr.write(`${what}: ${usage ? `${cpuText(usage.cpu)}, ${memoryText(usage.memory)}` : 'failed'}\n`);
         if (!usage && row.prepares) return least;
         if (!usage) continue;
@@ -95,7 +97,10 @@ const memoryText = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} Mi
 
 function growthTable(part: Part, rows: Row[], usual: Map<Row, Usage>, large: Map<Row, Usage>): string {
   const { sizes, cpuGoal = GOAL } = part;
-  const head = ['command', ...['CPU', 'memory'].flatMap((what) => [...sizes.map((size) => `${what}, ${size}`), 'growth'])];
+  const head = [
+    'command',
+    ...['CPU', 'memory'].flatMap((what) => [...sizes.map((size) => `${what}, ${size}`), 'growth']),
+  ];
   const table = new Table({ style: { head: [], border: [], compact: true }, head: [...head, `goal ${cpuGoal}`] });
   for (const row of rows) {
     const [few, many] = [usual.get(row), large.get(row)];

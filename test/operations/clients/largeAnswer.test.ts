@@ -25,7 +25,8 @@ describe('an endless answer', () => {
   it('ends with an error that names the limit', () =>
     assert.rejects(exchange(request, { hostname: '127.0.0.1', port: server.port }, undefined, 60_000), TOO_LARGE));
 
-  it('ends the same way with fetch', async () => assert.rejects(answerText(Readable.from((await fetch(server.url)).body ?? [])), TOO_LARGE));
+  it('ends the same way with fetch', async () =>
+    assert.rejects(answerText(Readable.from((await fetch(server.url)).body ?? [])), TOO_LARGE));
 
   it('is not requested again from Kubernetes', async () => {
     requests = 0;

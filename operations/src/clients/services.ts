@@ -1,5 +1,4 @@
 import type { V1Ingress, V1LabelSelector, V1ServiceSpec, V1ServiceStatus } from '@kubernetes/client-node';
-import { selectedAmong } from '../scheduler/selectors.js';
 import type { Kubernetes } from './kubernetes.js';
 import type { KubeObject, Pod } from './kubernetesObjects.js';
 import { listIfAllowed } from './listIfAllowed.js';
@@ -46,7 +45,10 @@ export async function readExposed(kubernetes: Kubernetes): Promise<ExposingObjec
 
 /** Undefined for a Service without a selector: its endpoints may be anywhere. */
 export function podsBehind({ metadata: { namespace }, spec }: Service, pods: readonly Pod[]): Pod[] | undefined {
-  const { selector: matchLabels = {} } = spec ?? {};
-  if (Object.keys(matchLabels).length === 0) return undefined;
-  return selectedAmong(pods, { matchLabels }).filter(({ metadata }) => metadata.namespace === namespace);
+  const labels = Object.entries(spec?.selector ?? {});
+  if (labels.length === 0) return undefined;
+  return pods.filter(
+    ({ metadata }) =>
+      metadata.namespace === namespace && labels.every(([key, value]) => metadata.labels?.[key] === value),
+  );
 }

@@ -1,6 +1,6 @@
 import type { Volume, StorageClass, VolumeClaim, Pod, Node } from '../clients/kubernetesObjects.js';
 import type { V1Volume } from '@kubernetes/client-node';
-import { podsByVolume } from '../workloads/objects.js';
+import { lookupBy } from '../runtime/lookup.js';
 import { namespaceOf, type Scene } from './scene.js';
 import { matchesTerms } from './selectors.js';
 
@@ -45,8 +45,10 @@ function excludes(volume: Volume | undefined, node: Node): boolean {
   return required !== undefined && !matchesTerms(required.nodeSelectorTerms, node);
 }
 
+const podsByClaim = lookupBy<Pod>((pod) => claimsOf(pod).map((claim) => `${namespaceOf(pod)}/${claim}`));
+
 function isInUse(claim: VolumeClaim, scene: Scene): boolean {
-  return scene.podsBy(podsByVolume, [`${namespaceOf(claim)}/${claim.metadata.name}`]).length > 0;
+  return scene.podsBy(podsByClaim, [`${namespaceOf(claim)}/${claim.metadata.name}`]).length > 0;
 }
 
 function claimsOf({ spec }: Pod): string[] {

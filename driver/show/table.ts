@@ -1,15 +1,19 @@
 import Table from 'cli-table3';
+import { chunk } from 'es-toolkit/array/chunk';
 import { terminalWidth, unbreakable, wrapped } from '../../tools/print';
 
 type Cell = string | number;
 
 /** A narrower column of wrapped text is hard to read. */
 const NARROWEST = 14;
+/** A longer table starts again with its titles, because cli-table3 compares each cell with those of all earlier rows. */
+const MOST_ROWS = 200;
 
 /** A table that fits the terminal. Long cells wrap between words. If that is not enough, each row becomes a paragraph. */
 export function textTable(columns: string[], rows: Cell[][], width = terminalWidth()): string {
   const all = [columns, ...rows].map((row) => row.map(String));
-  const cells = all.map((row) => row.filter((_, column) => all.some((one) => one[column])));
+  const isUsed = columns.map((_, column) => all.some((row) => row[column]));
+  const cells = all.map((row) => row.filter((_, column) => isUsed[column]));
   const [head = []] = cells;
   const longest = (partsOf: (line: string) => string[]): number[] =>
     head.map((_, column) =>
@@ -31,9 +35,12 @@ export function textTable(columns: string[], rows: Cell[][], width = terminalWid
     widths[shrinkable.indexOf(widest)] = widest - 1;
   }
   const [titles = [], ...body] = cells.map((row) => row.map((cell, column) => wrapped(cell, widths[column], 0)));
-  const table = new Table({ head: titles, style: { head: [], border: [], compact: true } });
-  table.push(...body);
-  return table.toString();
+  const draw = (part: string[][]): string => {
+    const table = new Table({ head: titles, style: { head: [], border: [], compact: true } });
+    table.push(...part);
+    return table.toString();
+  };
+  return chunk(body, MOST_ROWS).map(draw).join('\n') || draw([]);
 }
 
 function paragraph(head: string[], row: string[], width: number): string {

@@ -1,5 +1,7 @@
 import { holds, type Node } from '../../clients/kubernetesObjects.js';
 import { cordonedByUs } from '../../cluster/nodes.js';
+import { lookupBy } from '../../runtime/lookup.js';
+import { withName } from '../../scheduler/scene.js';
 import type { ClusterObjects } from '../../workloads/objects.js';
 import {
   isHealthyReplica,
@@ -14,6 +16,9 @@ import { readyDisks, Scheduler, type Disk } from './scheduler.js';
 
 /** With the value 0, Longhorn rebuilds no replica. */
 export const REBUILD_LIMIT = 'concurrent-replica-rebuild-per-node-limit';
+
+const byVolume = lookupBy<Replica>(({ spec }) => [spec?.volumeName ?? '']);
+const byNode = lookupBy<Replica>(({ spec }) => [spec?.nodeID ?? '']);
 
 /** Where Longhorn's replicas are, which of them count, and which it will rebuild. */
 export class Replicas {
@@ -36,7 +41,7 @@ export class Replicas {
 
   /** Those that have data. */
   on(node: string): Replica[] {
-    return this.objects.replicas.filter((replica) => replica.spec?.nodeID === node && wasUsed(replica));
+    return byNode(this.objects.replicas, [node]).filter(wasUsed);
   }
 
   /** The volumes of which the node has a healthy replica. */
@@ -45,7 +50,7 @@ export class Replicas {
   }
 
   of(volume: string | undefined): Replica[] {
-    return this.objects.replicas.filter(({ spec }) => spec?.volumeName === volume);
+    return byVolume(this.objects.replicas, [volume ?? '']);
   }
 
   /** Healthy replicas on nodes and disks that are Ready. */
@@ -57,7 +62,7 @@ export class Replicas {
   }
 
   volume(name: string | undefined): LonghornVolume | undefined {
-    return this.objects.volumes.find(({ metadata }) => metadata.name === name);
+    return withName(this.objects.volumes, name)[0];
   }
 
   /** Longhorn completes a volume only while it is attached. */

@@ -20,9 +20,6 @@ import { dnsLabel } from './shapes/scalars';
 
 type Raw = Record<string, unknown>;
 
-/** The limit of Kubernetes. */
-const MOST_NODES = 5000;
-
 interface Inspected {
   /** Undefined if its shape is wrong. */
   config?: StackConfig;
@@ -73,8 +70,6 @@ export function inspectConfig(typed: Raw, directory?: string, options: Options =
 }
 
 function inspectClean(raw: Raw, known: Problem[]): Inspected {
-  const count = Object.keys(mapping(raw.nodes)).length;
-  if (count > MOST_NODES) return { problems: [new Problem(['nodes'], `at most ${MOST_NODES} nodes`, String(count))] };
   const parsed = shapeOf(raw).safeParse(raw);
   if (parsed.success) {
     const broken = RULES.flatMap((rule) => rule.check(parsed.data));

@@ -1,3 +1,5 @@
+import { Readable } from 'node:stream';
+import { answerText } from '../clients/answerSize.js';
 import { realClock } from '../runtime/time/clock.js';
 import type { Clock } from '../runtime/contract/contract.js';
 import { until, type PollResult } from '../runtime/time/waiting.js';
@@ -45,7 +47,7 @@ async function ask(url: string): Promise<{ isLate: boolean; refusal?: string }> 
   try {
     const response = await fetch(url, { signal: AbortSignal.timeout(REQUEST_TIMEOUT) });
     if (response.status === 400 || response.status === 404)
-      return { isLate: false, refusal: (await response.text()).trim().slice(0, 300) };
+      return { isLate: false, refusal: (await answerText(Readable.from(response.body ?? []))).trim().slice(0, 300) };
     await response.body?.cancel();
     return { isLate: GATEWAY_TIMEOUTS.includes(response.status) };
   } catch (error) {

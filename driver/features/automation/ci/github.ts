@@ -1,4 +1,6 @@
+import { Readable } from 'node:stream';
 import { Octokit } from '@octokit/rest';
+import { answerText } from '@prox-ops/operations/clients/answerSize';
 import type { Environment } from '@prox-ops/operations/runtime/contract/runContext';
 import { ended, named } from '@prox-ops/operations/runtime/words';
 import { warn } from '../../../../tools/print';
@@ -48,7 +50,7 @@ function fetchWithin(timeout: number): typeof fetch {
     try {
       const response = await fetch(url, { ...options, signal: limit.signal });
       // Octokit would take an answer that breaks off for an empty one.
-      await response.clone().arrayBuffer();
+      await answerText(Readable.from(response.clone().body ?? []));
       return response;
     } finally {
       clearTimeout(timer);

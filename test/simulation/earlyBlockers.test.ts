@@ -4,6 +4,7 @@ import { Scenario } from './scenario';
 import { UNTIDY } from './untidy';
 
 describe('a blocker that is known before the preview has ended', () => {
+  // eslint-disable-next-line @typescript-eslint/unbound-method -- it is called with its object, and restored
   const { preview } = SimulatedStack.prototype;
   let site: Scenario;
   let story: string[];

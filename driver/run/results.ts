@@ -84,7 +84,7 @@ export interface Plan {
   nodes: PlanNode[];
   blockers: Finding[];
   warnings: Finding[];
-  /** Resources that are created before the first node, such as templates. `ops` are Pulumi's operations. */
+  /** Resources that the nodes need, such as templates. `ops` are Pulumi's operations. */
   prepare: { urn: string; ops: string[] }[];
   /** Resources that change after the last node. */
   inPlace: { urn: string; ops: string[] }[];

@@ -89,14 +89,13 @@ export function namesOf(nodes: { name: string }[]): string[] {
 
 const ONLY_RECORDS = 'Nothing changes in the cluster: prox-ops only updates its own records.';
 
-/** What changes before the nodes and after them. Empty if it exists only in the state. */
+/** What is prepared for the nodes, and what changes after them. Empty if it exists only in the state. */
 export function otherChanges(plan: RollPlan): [before: string, after: string] {
   const { nodes, prepare, remaining } = plan;
   const [first, last, left] = [resourcesText(prepare), remainingText(remaining), nodesLeftOut(plan)];
-  const [before, after] =
-    nodes.length > 0 ? ['Before the first node, the', 'After the last node, the'] : ['The', 'The'];
+  const after = nodes.length > 0 ? 'After the last node, the' : 'The';
   return [
-    first ? `${before} rollout prepares ${first}.` : '',
+    first ? `The rollout prepares ${first}.` : '',
     left.length > 0
       ? `This run leaves out ${named(left)}.${last && ` The run that changes the last node also ${last}.`}`
       : last && `${after} rollout ${last}. That replaces no node.`,

@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { folderBelow, readProjectId } from '@prox-ops/operations/runtime/files/privateFolder';
 import { homeInventory } from '../../lab/inventory/home';
+import { reportFigures } from '../../lab/proxmox/reporting';
 import { encryptedVolume } from '../support/encryption';
 import { generations, setKey, talosVersions } from '../support/engine-cluster';
 import { EngineLab } from '../support/engine-lab';
@@ -141,6 +142,8 @@ describe('what a new user reads at a terminal of 80 columns', () => {
     await type('npx prox-ops roll --strategy replace', 4, [YES]);
     await type('npx prox-ops status');
     faults.clear();
+    // Until its next report, up to 10 s away, the host counts the memory of the deleted VM as used.
+    reportFigures(engine.lab.parts.proxmox.site);
     await type('npx prox-ops roll --yes');
     assert.notEqual(generations(engine)[WORKER], before[WORKER]);
   });

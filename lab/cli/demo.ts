@@ -53,15 +53,18 @@ export async function demo(target: Target, options: DemoOptions, output: Output)
     const where = 'real' in lab ? 'with real Talos machines' : `on 127.${lab.base}.0.0/16`;
     output.out(`lab '${target.name}' is running ${where}`);
     const exitCode = await runSteps(target, setup, output, interrupted.signal);
-    output.out(
-      `\n${exitCode === EXIT.done ? pc.green('Done') : pc.red('Failed')} after ${elapsedText(Date.now() - startedAt)}`,
-    );
+    output.out(`\n${outcomeWord(exitCode)} after ${elapsedText(Date.now() - startedAt)}`);
     return exitCode;
   } finally {
     if (options.keep) output.out(`The lab is still running. Stop it with: ${commandFor('down', target.name)}`);
     else await down(target, output).catch((error: unknown) => ignoreNotRunning(error));
     interrupted.stop();
   }
+}
+
+export function outcomeWord(exitCode: number): string {
+  if (exitCode === EXIT.done) return pc.green('Done');
+  return exitCode === INTERRUPTED ? pc.yellow('Stopped') : pc.red('Failed');
 }
 
 /** Checks the options before anything is started, and gets the tools. */
@@ -99,7 +102,7 @@ async function runSteps(target: Target, setup: Setup, output: Output, signal: Ab
     exitCode = await runInLab(target, step.command, { signal, isQuiet: step.isQuiet ?? false });
     if (signal.aborted) exitCode = INTERRUPTED;
     if (exitCode === EXIT.done) continue;
-    output.err(`${step.title}: failed with exit code ${exitCode}\n`);
+    if (exitCode !== INTERRUPTED) output.err(`${step.title}: failed with exit code ${exitCode}\n`);
     break;
   }
   const verdict = await verdictOf(client);

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { targetOf } from '../../../lab/cli/context.js';
-import { type DemoOptions, prepareDemo } from '../../../lab/cli/demo.js';
+import { type DemoOptions, outcomeWord, prepareDemo } from '../../../lab/cli/demo.js';
 import { demoSteps } from '../../../lab/cli/demo-steps.js';
 import { demoTools, type DemoTools } from '../../../lab/cli/demo-tools.js';
 import { EXIT } from '../../../lab/daemon/errors.js';
@@ -17,6 +18,11 @@ const OTHERS = ['pulumi', 'talosctl', 'etcd', 'kwok'];
 describe('the demo', () => {
   const folder = temporaryFolder();
   restoredEnvironment();
+
+  it('does not call Ctrl-C a failure', () => {
+    const words = [0, 130, 1].map((exitCode) => stripVTControlCharacters(outcomeWord(exitCode)));
+    assert.deepEqual(words, ['Done', 'Stopped', 'Failed']);
+  });
 
   describe('its cluster', () => {
     beforeEach(() => (process.env['XDG_STATE_HOME'] = folder.path));

@@ -30,8 +30,15 @@ describe('the last update of a run that has recorded its changes itself', functi
       deployment: { resources: { urn: string }[] };
     };
     const isUrns = (value: unknown) => Array.isArray(value) && value.every((one) => String(one).startsWith('urn:'));
+    // Only a direct update has this hook: the commands make its check themselves.
+    const isOfDirectUpdate = (value: unknown) =>
+      /^{"BeforeCreate":\["[\w-]+-has-its-etcd"]}$/.test(JSON.stringify(value));
     const sorted = (key: string, value: string[]) =>
-      key === '__defaults' ? undefined : isUrns(value) ? [...value].sort() : value;
+      key === '__defaults' || (key === 'resourceHooks' && isOfDirectUpdate(value))
+        ? undefined
+        : isUrns(value)
+          ? [...value].sort()
+          : value;
     const byUrn = Object.fromEntries(deployment.resources.map((one) => [one.urn, one]));
     return JSON.parse(JSON.stringify(byUrn, sorted)) as unknown;
   }

@@ -60,6 +60,8 @@ export interface HealthReport {
 
 /** Longest gap between two rounds of checks, in milliseconds. */
 const ROUND_EVERY = 5_000;
+/** The same after a round that has passed. A watch, not this gap, shows whether the cluster stays healthy. */
+const CONFIRMS_WITHIN = 1_000;
 /**
  * Milliseconds without progress for recovering storage, instead of `healthTimeout`. Ceph itself waits 10 minutes before
  * it copies the data of a lost OSD.
@@ -260,6 +262,9 @@ class Rounds {
     const { healthPasses } = this.ctx.settings;
     if (this.passes >= healthPasses) return { done: report };
     if (!report.ok) return { waiting: healthText(report), explain: () => this.explain(report) };
-    return { waiting: `All checks have passed ${this.passes} of ${healthPasses} times in a row.` };
+    return {
+      waiting: `All checks have passed ${this.passes} of ${healthPasses} times in a row.`,
+      endsIn: CONFIRMS_WITHIN,
+    };
   }
 }

@@ -249,6 +249,14 @@ describe('health checks', () => {
       assert.deepEqual([report.ok, rounds], [true, 4]);
     });
 
+    it('confirms a pass after a second, however long the cluster was unhealthy before', async () => {
+      const healthyAt = world.clock.now() + 60_000;
+      const passedAt: number[] = [];
+      await healthy([flaky(() => world.clock.now() >= healthyAt && passedAt.push(world.clock.now()))]);
+      const [first = NaN] = passedAt;
+      assert.deepEqual(passedAt, [first, first + 1000]);
+    });
+
     for (const first of [0, 1])
       it(`is not healthy at the timeout if a check passes only in ${first ? 'even' : 'odd'} rounds`, async () => {
         let round = first;

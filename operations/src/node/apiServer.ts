@@ -10,7 +10,7 @@ import { writeTo } from '../clients/talosWrites.js';
 import { onError, PreconditionFailed } from '../runtime/errors.js';
 import { Downloads } from './downloads.js';
 import type { PollResult, WaitTimeout } from '../runtime/time/waiting.js';
-import { expectWithin, waitFor, type Step } from '../step/step.js';
+import { expectWithin, waitFor, watching, type Step } from '../step/step.js';
 import { readNode } from './cordon.js';
 import { fenced } from '../lease/rolloutLease.js';
 import { blame } from './ownFault.js';
@@ -22,6 +22,8 @@ const API_SERVER = 'kube-apiserver';
 const COMPONENTS = [API_SERVER, 'kube-controller-manager', 'kube-scheduler'];
 /** Seconds. On a slow disk, `/readyz` fails now and then. */
 const OTHERS_ANSWER = 30;
+/** Milliseconds. The watch of the static pods shows neither Talos nor `/readyz`. */
+const LOOK_EVERY = 2_000;
 
 /**
  * Part of `saveAndHandOver`, which methods call: the other API servers must serve, and one of them gets the VIP.
@@ -89,6 +91,9 @@ export async function awaitApiServer(step: Step, holdsLease: boolean, giveUp?: (
   const explain = (): Promise<string[]> => talosConditions(session.talos, node.address);
   await waitFor<void>(step, {
     timeout,
+    every: LOOK_EVERY,
+    watch: [watching(step, '/api/v1/namespaces/kube-system/pods', { fieldSelector: `spec.nodeName=${node.name}` })],
+    watchCoversAll: false,
     look: async () => ({ explain, ...(await downloads.with(await look())) }),
     onTimeout,
   });

@@ -109,6 +109,15 @@ describe('the API server of a control plane', () => {
       assert.ok(world.clock.elapsed() >= 20_000);
     });
 
+    for (const startsAt of [20_000, 21_000])
+      it(`is noticed as soon as its pods have started (after ${startsAt} ms)`, async () => {
+        world.machine('c1').configVersion = '2';
+        const began = world.clock.elapsed();
+        world.clock.after(startsAt, () => world.staticPods('c1', '2'));
+        await rejoin('etcd');
+        assert.ok(world.clock.elapsed() - began < startsAt + 500);
+      });
+
     it('fails the health gate if it crashes later', async () => {
       world.machine('c1').apiTrouble = REFUSED;
       await expectStepError(rejoin('turn'), /API server of c1/, /API is not ready at the VIP/);

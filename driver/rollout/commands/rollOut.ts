@@ -1,4 +1,6 @@
 import { once } from 'es-toolkit/function/once';
+import { startFirstProbes } from '@prox-ops/operations/checks/earlyProbes';
+import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { readUnreadyText } from '@prox-ops/operations/workloads/unready';
 import { counted, named } from '@prox-ops/operations/runtime/words';
@@ -16,6 +18,8 @@ import { pullKubernetesImages } from '../methods/kubernetesImages';
 import { isLeaseHeldByAnotherRun } from '../common/lease';
 import { resumeNodesInProgress } from '../methods/nodesInProgress';
 import { updateRecorded } from '../methods/recordInState';
+import { stepOptions } from '../node/procedureRun';
+import { nodeInputs } from '../node/runningNode';
 import { outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
 import { needsNoPreparation, prepareFor } from '../common/prepare';
 import { RolloutStatus } from '../cluster/rolloutStatus';
@@ -92,12 +96,27 @@ function done({ options, plan: { downNodes = [] } }: Rollout): Result {
 /** Does what the first node needs. If that is not the templates, `rollNodes` creates them during its change. */
 async function prepare(rollout: Rollout): Promise<Result | undefined> {
   const { options, plan, nodes, inProgress } = rollout;
-  const failure = needsNoPreparation(plan, inProgress) ? undefined : await rollout.templates();
+  const [failure] = needsNoPreparation(plan, inProgress)
+    ? []
+    : await Promise.all([rollout.templates(), startTestPods(rollout)]);
   const prepareNodes = async (): Promise<void> => {
     await prepareFor(options, { prepare: [], nodes }, 'roll');
     await pullKubernetesImages(options, nodes);
   };
   return failure ?? preparing(rollout, prepareNodes);
+}
+
+/**
+ * They run while the first node waits for the templates. If they cannot start, its check starts them, and reports why.
+ * A node that is down must not wait for an API that may not answer.
+ */
+async function startTestPods({ options, plan, nodes: [first], inProgress }: Rollout): Promise<void> {
+  if (!first || first.isVmGone || inProgress.length > 0 || plan.prepare.length === 0) return;
+  await nodeInputs(options.stack, first.name)
+    .then(({ inputs }) =>
+      new NodeSteps(inputs, stepOptions(options, first.name)).withoutLease('preflight', startFirstProbes),
+    )
+    .catch(() => undefined);
 }
 
 async function preparing({ options, continuation }: Rollout, act: () => Promise<void>): Promise<Result | undefined> {

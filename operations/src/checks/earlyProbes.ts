@@ -1,9 +1,10 @@
 import { KubernetesError, KubernetesUnreachable } from '../clients/kubernetes.js';
 import { holds, type Node } from '../clients/kubernetesObjects.js';
-import { requireLease } from '../lease/rolloutLease.js';
+import { fenced, requireLease } from '../lease/rolloutLease.js';
 import { readNode } from '../node/cordon.js';
 import { runContext } from '../runtime/contract/runContext.js';
 import { onError } from '../runtime/errors.js';
+import { assertOwnCluster } from '../step/ownCluster.js';
 import type { Step } from '../step/step.js';
 import { probeInStep } from './network.js';
 import { beforeChange, Lookups, NAME_PATHS, testsNames } from './outsideNames.js';
@@ -16,7 +17,13 @@ import { checkContextOf } from './runner.js';
 export async function startProbes(step: Step): Promise<void> {
   if (step.settings.probeImage === undefined) return;
   const leaveToChecks = onError([KubernetesError, KubernetesUnreachable], () => undefined);
-  await Promise.all([startOwn(step).catch(leaveToChecks), startForNextNode(step).catch(leaveToChecks)]);
+  const { nextNode = runContext(step.deps.env).nextNode } = step.ctx;
+  await Promise.all([startOwn(step).catch(leaveToChecks), startBefore(step, nextNode).catch(leaveToChecks)]);
+}
+
+/** The same for the check before the first node of a run, which has no lease yet. */
+export function startFirstProbes(step: Step): Promise<void> {
+  return startBefore(step, step.node.name, (_step, write) => assertOwnCluster(step).then(write));
 }
 
 /** The occasion of the probes that the health gate takes over. Undefined while new settings may still be tried or reverted. */
@@ -34,10 +41,9 @@ async function startOwn(step: Step): Promise<void> {
   if (testsNames(step)) await new Lookups(step, occasion).start(checkContextOf(step), namePaths);
 }
 
-async function startForNextNode(step: Step): Promise<void> {
-  const { nextNode: node = runContext(step.deps.env).nextNode } = step.ctx;
+async function startBefore(step: Step, node: string | undefined, fence = fenced): Promise<void> {
   if (node === undefined || !testsNames(step, node)) return;
   const found = await step.session.kubernetes.get<Node>(`/api/v1/nodes/${node}`);
   if (found && holds(found, 'Ready'))
-    await new Lookups(step, beforeChange(step), node).start(checkContextOf(step), NAME_PATHS);
+    await new Lookups(step, beforeChange(step), node, fence).start(checkContextOf(step), NAME_PATHS);
 }

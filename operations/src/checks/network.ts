@@ -18,9 +18,9 @@ export const networkCheck: Check = {
   },
 };
 
-/** Probes the network while the step holds its lease. By default, the pod runs on the step's node. */
-export function probeInStep(step: Step, options: Omit<ProbeOptions, 'write' | 'signal'>): NetworkProbe {
-  const write: Writer = (act) => fenced(step, act);
+/** By default, the pod runs on the step's node, and each write needs the step's lease. */
+export function probeInStep(step: Step, options: Omit<ProbeOptions, 'write' | 'signal'>, fence = fenced): NetworkProbe {
+  const write: Writer = (act) => fence(step, act);
   return new NetworkProbe({ node: step.node.name, write, signal: step.ctx.signal, ...options });
 }
 

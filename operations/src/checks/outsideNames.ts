@@ -1,7 +1,7 @@
 import { holds } from '../clients/kubernetesObjects.js';
 import { verdict, type CheckContext, type CheckResult, type WritingProbe } from '../cluster/check.js';
 import type { NamePath } from '../lease/leaseRecord.js';
-import { recordProgress, requireLease } from '../lease/rolloutLease.js';
+import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { readNode } from '../node/cordon.js';
 import type { Step } from '../step/step.js';
 import { isAcceptedMissing, subjectOn } from '../workloads/accepted.js';
@@ -85,6 +85,7 @@ export class Lookups {
     private readonly step: Step,
     private readonly occasion?: string,
     private readonly node = step.node.name,
+    private readonly fence = fenced,
   ) {}
 
   /** See `NetworkProbe.start`. */
@@ -107,8 +108,8 @@ export class Lookups {
 
   private probeOf(resolver: Resolver): NetworkProbe {
     const key = JSON.stringify(resolver);
-    const probe =
-      this.probes.get(key) ?? probeInStep(this.step, { node: this.node, resolver, occasion: this.occasion });
+    const { step, node, occasion, fence } = this;
+    const probe = this.probes.get(key) ?? probeInStep(step, { node, resolver, occasion }, fence);
     this.probes.set(key, probe);
     return probe;
   }

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
+import { startFirstProbes } from '../../../operations/src/checks/earlyProbes';
 import { KubernetesError } from '../../../operations/src/clients/kubernetes';
 import { recordProgress } from '../../../operations/src/lease/rolloutLease';
-import { continueStep, join, leave } from '../../../operations/src/lifecycle/steps';
+import { continueStep, join, leave, stepWithoutLease } from '../../../operations/src/lifecycle/steps';
 import { expectStepError } from '../support/expectStepError';
 import { ended, FakeJobs } from '../support/fakeJobs';
 import { World } from '../support/world';
@@ -44,6 +45,15 @@ describe('test pods that start when a returning node is Ready', () => {
     assert.deepEqual(await madeBy(() => step(join, 'turn', 'w1')), []);
     assert.deepEqual(await madeBy(() => step(leave, 'turn', 'w2')), []);
     assert.deepEqual(left(), []);
+    isBroken = true;
+    await expectStepError(step(join, 'turn', 'w2'), /Pods on w2 can no longer/);
+  });
+
+  it('answer the check before the first node, although they start without the lease', async () => {
+    await step(join, 'turn', 'w1');
+    const start = () => world.clock.run(stepWithoutLease('', world.inputs('w2'), startFirstProbes, run.ctx, run.deps));
+    assert.deepEqual(await madeBy(start), ['w2', 'w2']);
+    assert.deepEqual([await madeBy(() => step(leave, 'turn', 'w2')), left()], [[], []]);
     isBroken = true;
     await expectStepError(step(join, 'turn', 'w2'), /Pods on w2 can no longer/);
   });

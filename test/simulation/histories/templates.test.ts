@@ -45,6 +45,23 @@ describe('the templates of a new release', () => {
     assert.deepEqual(order('node.started', 'prepare.finished'), ['prepare.finished', 'node.started']);
   });
 
+  for (const [answer, nodes] of [
+    [undefined, ['c1', 'c1']],
+    ['lost', ['c1', 'c1']],
+    ['refused', []],
+  ] as const)
+    it(`are created while the test pods of that node run (${answer ? `answer: ${answer}` : 'no trouble'})`, async () => {
+      const { world } = history.site;
+      set('rollout.strategy', 'replace');
+      set('rollout.networkProbe', true);
+      world.trouble = ({ request }) => (answer && /^POST .*\/jobs$/.test(request) ? { answer } : {});
+      world.buildTemplate = () => world.clock.delay(60_000).then(() => Promise.reject(new Error('no space left')));
+      const { begun, output } = await roll(2);
+      assert.match(output, /could not be prepared[^]*no space left/);
+      const probed = world.api.all('/apis/batch/v1/jobs').map(({ spec }) => spec.template.spec.nodeName);
+      assert.deepEqual([begun, probed], [[], nodes]);
+    });
+
   it('come first if the upgrade needs their new schematic', async () => {
     set('talos.extensions.standard', ['siderolabs/drbd', 'siderolabs/qemu-guest-agent', 'siderolabs/iscsi-tools']);
     set('rollout.strategy', 'in-place');

@@ -42,6 +42,12 @@ const NO_SCHEMATIC = /failed to (?:create|update) schematic:?\s*([^]*)/;
 /** The Proxmox provider lets the host ask for the size of an image, and then download it. */
 const NO_IMAGE = /(?:error in GetQueryURLMetadata|Could not download file '[^']*', unexpected error): ([^]*)/;
 
+/** The engine reports that error twice: once with this summary at its end. */
+const IMAGE_SUMMARY = /: Error (?:downloading file from url|initiating file download)$/;
+const DOWNLOAD_TASK = /^[^"]*task "UPID:([^:]+):[^"]*" failed to complete with exit code: /;
+/** The last line of a task's log repeats its exit code. */
+const TASK_ERROR = /\s+TASK ERROR: .*/;
+
 /** Whether the error of the Talos provider says that the machine has got its configuration, and has found it invalid. */
 export function isRejectedByTalos(message: string): boolean {
   return message.includes('rpc error: code = InvalidArgument');
@@ -57,8 +63,9 @@ function withImageAdvice(message: string): string {
           'Check that this machine reaches the factory (talos.imageFactory). If it is down, try again later.';
   const download = NO_IMAGE.exec(message)?.[1];
   if (download === undefined) return message;
+  const why = download.replace(IMAGE_SUMMARY, '').replace(DOWNLOAD_TASK, 'on $1: ').replace(TASK_ERROR, '');
   return (
-    `Proxmox could not download a Talos image (${download}). Check that the host has space for it, and reaches the ` +
+    `Proxmox could not download a Talos image (${why}). Check that the host has space for it, and reaches the ` +
     'image factory (talos.imageFactory) or the server of your own image. If that is down, try again later.'
   );
 }

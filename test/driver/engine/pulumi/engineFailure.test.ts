@@ -28,6 +28,16 @@ describe('driver: the message of an interrupted update', () => {
       assert.match(said(`${frame}: no route`), /^Proxmox could not .*\(no route\).*image factory/);
   });
 
+  it('says the same for both reports of a failed download, with the host and the log of its task', () => {
+    const report =
+      "Could not download file 'talos.raw', unexpected error: error download file to datastore local: failed waiting " +
+      'for url download: task "UPID:odin:000010BD:E5690D4A:6B410CEE:download:talos.raw:prox-ops@pve!lab:" failed to ' +
+      'complete with exit code: wget failed\ntask log:\n  No space left on device\n  TASK ERROR: wget failed';
+    const [line = '', again] = plainFailure([`${report}: Error downloading file from url`, report], '');
+    assert.equal(again, line);
+    assert.match(line, /image \(on odin: wget failed\ntask log:\n {2}No space left on device\)\. Check/);
+  });
+
   it('does not pass on the advice to unprotect the Talos secrets, but keeps it for other resources', () => {
     const secrets = 'urn:pulumi:lab::prox-ops::prox-ops:talos:TalosSecrets$talos:machine/secrets:Secrets::home-secrets';
     const refusals = (urn: string) => [

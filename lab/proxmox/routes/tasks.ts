@@ -25,6 +25,16 @@ export const taskRoutes: Route[] = [
         })),
   },
   {
+    // The real provider stops a download that has failed or timed out.
+    method: 'DELETE',
+    path: '/nodes/{node}/tasks/{upid}',
+    params: {},
+    run: ({ site, vars }) => {
+      site.tasks.stop(site.tasks.get(vars.node!, vars.upid!).upid);
+      return null;
+    },
+  },
+  {
     method: 'GET',
     path: '/nodes/{node}/tasks/{upid}/status',
     params: {},

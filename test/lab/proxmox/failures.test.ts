@@ -157,6 +157,16 @@ describe('Proxmox: errors', () => {
       assert.deepEqual([log.data[0].n, log.body.total], [1, 2]);
     });
 
+    it('stops a running task on request, and accepts that request for a task that has ended', async () => {
+      lab.cluster.onShutdown(() => new Promise(() => {}));
+      const vmid = make('slow', {}, { running: true });
+      const upid = (await lab.ok('POST', `nodes/baldar/qemu/${vmid}/status/shutdown`)) as string;
+      const task = `nodes/baldar/tasks/${upid.replace('!', '%21')}`;
+      await lab.ok('DELETE', task);
+      assert.equal(await lab.ended(upid), 'received interrupt');
+      await lab.ok('DELETE', task);
+    });
+
     it('fails a shutdown when the guest doesn’t react, or cuts the power with forceStop', async () => {
       lab.cluster.onShutdown(() => new Promise(() => {}));
       const vm = `nodes/baldar/qemu/${make('deaf', {}, { running: true })}/status`;

@@ -36,10 +36,12 @@ interface Rollout extends NodeRollout {
   skipUpdate: SkipUpdate;
   /** The nodes that earlier runs have left out of service. */
   inProgress: string[];
+  /** Why the preparation has failed, without advice. */
+  preparationFailure?: string;
 }
 
 /** The stages that follow the confirmation. The first one that returns a result ends the run. */
-const STAGES = [prepare, resumeNodes, rollNodes, finishRecorded, applyRemainingChanges, checkEffect, nameUnready];
+const STAGES = [prepare, resumeNodes, changeNodes, finishRecorded, applyRemainingChanges, checkEffect, nameUnready];
 
 /** Suspends Flux, runs the stages, and resumes Flux however they end. */
 export async function rollOut(
@@ -100,7 +102,8 @@ async function prepare(rollout: Rollout): Promise<Result | undefined> {
   return failure ?? preparing(rollout, prepareNodes);
 }
 
-async function preparing({ options, continuation }: Rollout, act: () => Promise<void>): Promise<Result | undefined> {
+async function preparing(rollout: Rollout, act: () => Promise<void>): Promise<Result | undefined> {
+  const { options, continuation } = rollout;
   try {
     await act();
     return undefined;
@@ -109,10 +112,10 @@ async function preparing({ options, continuation }: Rollout, act: () => Promise<
     if (options.signal.aborted)
       return stopped(ExitCode.interrupted, `The run stopped before the next node. ${toContinue(options, 'roll')}`);
     const what = error instanceof UpdateError ? 'The templates and images could not be prepared.\n' : '';
-    return stopped(
-      ExitCode.blocked,
-      `${what}${error.message}\nThe run has stopped before the next node. Fix the cause, then run ${continuation.command()}`,
-    );
+    const cause = `${what}${error.message}`;
+    const next = `The run has stopped before the next node. Fix the cause, then run ${continuation.command()}`;
+    rollout.preparationFailure = cause;
+    return stopped(ExitCode.blocked, `${cause}\n${next}`);
   }
 }
 
@@ -123,6 +126,14 @@ async function resumeNodes(rollout: Rollout): Promise<Result | undefined> {
   } catch (error) {
     return stoppedBy(error, rollout.options.log);
   }
+}
+
+/** If both the first node and the templates fail, the result is the node's. The templates may be the cause, so it names them. */
+async function changeNodes(rollout: Rollout): Promise<Result | undefined> {
+  const result = await rollNodes(rollout);
+  const { preparationFailure: failure } = rollout;
+  if (!result || failure === undefined || result === (await rollout.templates())) return result;
+  return { ...result, message: [failure, result.message].filter(Boolean).join('\n') };
 }
 
 /** An update of the whole stack does that, too. */

@@ -6,6 +6,7 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import type { NodePlan } from '../../../config/plan';
 import { recordUpgrade } from '../../engine/repairs/repairs';
+import { waitForStackLock } from '../../engine/pulumi/engine';
 import { schematicFor } from '../../engine/state/schematics';
 import { type PlannedNode, ranBefore } from '../../plan/rollPlan';
 import { CommandError, messageOf } from '../../run/exit';
@@ -24,6 +25,23 @@ export interface ChangeToRecord {
   isChange?: boolean;
 }
 
+/**
+ * Waits for the update that runs during the change. If its engine was killed, only its pending operations show the next run
+ * which templates it has begun, and a write of the state would drop them.
+ */
+async function mayWriteState(
+  { stack, log, otherUpdate }: NodeUpdateOptions,
+  view: StackView,
+  report: (message: string) => void,
+): Promise<boolean> {
+  await otherUpdate;
+  const hasFailed = log.events.findLast(({ type }) => type.startsWith('prepare.'))?.type === 'prepare.started';
+  if (!hasFailed) return true;
+  const hasNonePending = async (): Promise<boolean> => (await view.state()).pendingOperations().length === 0;
+  // They may belong to another run that is still at work.
+  return (await hasNonePending()) || waitForStackLock(stack, report).then(hasNonePending);
+}
+
 /** Makes the state describe the machine as it is now. Otherwise the next update would replace its VM. */
 export async function recordInState(
   options: NodeUpdateOptions,
@@ -34,11 +52,12 @@ export async function recordInState(
   const { name, urns, keepsRelease, newTemplate } = node;
   const report = (message: string): void => options.log.progress(message, name);
   const policyPacks = policyPacksFor(options, [node]);
-  await options.otherUpdate;
-  report(`runs ${what}: recording that in the state`);
+  const view = new StackView(options.stack);
   try {
+    if (!(await mayWriteState(options, view, report)))
+      throw new CommandError('The state was not changed, because an interrupted update has left it unfinished.');
+    report(`runs ${what}: recording that in the state`);
     if (newTemplate && !keepsRelease) await recordUpgrade(options.stack, name, planned.templateVmId, { report });
-    const view = new StackView(options.stack);
     const schematic = schematicFor(planned, await view.state());
     const release = inRun.inPlace?.release ?? (schematic === undefined ? undefined : { ...planned.release, schematic });
     if (release) await keepNotes(options, view, planned, release);
@@ -81,8 +100,8 @@ export function withRecord(
   const report = (message: string): void => log.progress(message, node.name);
   let isStateEdited = false;
   const editState = async (requireLease: () => Promise<unknown>): Promise<void> => {
-    await options.otherUpdate;
     const view = new StackView(stack);
+    if (!(await mayWriteState(options, view, report))) return;
     const machine = await readMachine(view);
     if (!machine) return;
     const description = await newDescription(view, planned, machine.release);

@@ -76,6 +76,44 @@ describe('the templates of a new release', () => {
     await assertFinishes();
   });
 
+  it('are named as the cause if the first node cannot be recorded without them', async () => {
+    // The other slot has no templates yet, and the engine refuses to update a node without its template.
+    set('releases.a.talos', 'v1.12.4');
+    await history.run(['release', 'v1.12.8', '--kubernetes', 'v1.34.1']);
+    const { world, backend } = history.site;
+    const { buildTemplate } = world;
+    const write = backend.write.bind(backend);
+    world.buildTemplate = async () => {
+      await buildTemplate();
+      backend.write = () => assert.fail('the state cannot be written');
+      throw new Error('no space left on device');
+    };
+    const { begun, output } = await roll(4);
+    assert.deepEqual(begun, ['c1']);
+    assert.match(output, /could not be prepared[^]*no space left[^]*c1 is not finished/);
+    world.buildTemplate = buildTemplate;
+    backend.write = write;
+    await assertFinishes();
+  });
+
+  it('keep their pending operations for the next run if only their engine is killed', async () => {
+    const { site } = history;
+    const { world, backend } = site;
+    const { buildTemplate } = world;
+    const write = backend.write.bind(backend);
+    // As the CLI does.
+    backend.write = (state) => write({ ...state, deployment: { ...state.deployment, pending_operations: [] } });
+    world.buildTemplate = async () => {
+      await buildTemplate();
+      [...world.processes.values()].find(({ alive, step }) => alive && step === 'engine')?.kill();
+    };
+    const { begun } = await history.run(['roll']);
+    assert.deepEqual([begun, backend.pending.map(({ type }) => type)], [['c1'], ['creating']]);
+    assert.ok(!world.api.at('/api/v1/nodes/c1').spec.unschedulable);
+    world.buildTemplate = buildTemplate;
+    await assertFinishes();
+  });
+
   for (const phase of [1, 3, 5, 6])
     it(`are finished by the next run after a kill in phase ${phase} of the first node`, async () => {
       const { world } = history.site;

@@ -206,15 +206,12 @@ type PathTo<P extends Row, V extends Verb> = P extends Row
 /** An API path, starting with /api or /apis, that the table allows for this verb. */
 export type ApiPath<V extends Verb> = PathTo<(typeof TABLE | typeof AS_ADMINISTRATOR)[number] | typeof SECRET, V>;
 
+const ALL = [...PERMISSIONS, CLIENT_SECRET, ...AS_ADMINISTRATOR.map(permissionOf)];
+
 /** The permission for a request; undefined if the table has none. */
 export function permissionFor(verb: Verb, path: string): KubernetesPermission | undefined {
   const target = parseApiPath(path);
-  return (
-    target &&
-    [...PERMISSIONS, CLIENT_SECRET, ...AS_ADMINISTRATOR.map(permissionOf)].find((permission) =>
-      covers(permission, verb, target),
-    )
-  );
+  return target && ALL.find((permission) => covers(permission, verb, target));
 }
 
 /** @throws Error if the table does not allow the request. The API server would refuse it with the driver's role. */

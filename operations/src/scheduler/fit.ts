@@ -1,7 +1,7 @@
 import type { Pod, Node } from '../clients/kubernetesObjects.js';
 import type { V1PodAffinityTerm } from '@kubernetes/client-node';
 import { cordoned, type Filter, portTaken, selectedAway, tainted, tooSmall } from './nodeFilters.js';
-import { allocatableOf, requestsOf, requestsOfAll } from './requests.js';
+import { allocatableOf, requestsOf } from './requests.js';
 import { namespaceOf, type Scene } from './scene.js';
 import { lookupBySelector, selectedAmong } from './selectors.js';
 import { spreadTooFar } from './spread.js';
@@ -112,5 +112,5 @@ function weight(pod: Pod): number {
 }
 
 function freeCpu(scene: Scene, node: Node): number {
-  return (allocatableOf(node)['cpu'] ?? 0) - (requestsOfAll(scene.podsOn(node.metadata.name))['cpu'] ?? 0);
+  return (allocatableOf(node)['cpu'] ?? 0) - (scene.requestsOn(node.metadata.name)['cpu'] ?? 0);
 }

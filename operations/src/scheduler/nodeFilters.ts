@@ -1,6 +1,6 @@
 import type { Pod, Node } from '../clients/kubernetesObjects.js';
 import type { V1Taint, V1Toleration } from '@kubernetes/client-node';
-import { allocatableOf, requestsOf, requestsOfAll } from './requests.js';
+import { allocatableOf, requestsOf } from './requests.js';
 import { CORDON, type Scene } from './scene.js';
 import { matchesTerms, selects } from './selectors.js';
 
@@ -59,7 +59,7 @@ export function tooSmall(pod: Pod, node: Node, scene: Scene): string | undefined
   const { name } = node.metadata;
   const allocatable = allocatableOf(node);
   if (scene.podsOn(name).length + 1 > (allocatable['pods'] ?? 0)) return 'too many pods';
-  const used = requestsOfAll(scene.podsOn(name));
+  const used = scene.requestsOn(name);
   const short = Object.entries(requestsOf(pod))
     .filter(([resource, amount]) => amount > 0 && amount > (allocatable[resource] ?? 0) - (used[resource] ?? 0))
     .map(([resource]) => resource);

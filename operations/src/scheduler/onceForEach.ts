@@ -1,8 +1,9 @@
 /** Remembers the result for as long as the object exists. The object must not change afterwards. */
-export function onceForEach<Of extends object, Result>(compute: (of: Of) => Result): (of: Of) => Result {
+export function onceForEach<Of extends object, Result extends object | string>(compute: (of: Of) => Result): (of: Of) => Result {
   const results = new WeakMap<Of, Result>();
   return (of) => {
-    if (!results.has(of)) results.set(of, compute(of));
-    return results.get(of) as Result;
+    let result = results.get(of);
+    if (result === undefined) results.set(of, (result = compute(of)));
+    return result;
   };
 }

@@ -32,8 +32,6 @@ export const requestsOf = onceForEach(({ spec = {} }: Pod): Amounts => {
   return addAmounts(running, amounts(spec.overhead));
 });
 
-export const requestsOfAll = onceForEach((pods: Pod[]): Amounts => pods.map(requestsOf).reduce(addAmounts, {}));
-
 export const allocatableOf = onceForEach(({ status }: Node): Amounts => amounts(status?.allocatable));
 
 export function amounts(texts: Record<string, string> = {}): Amounts {

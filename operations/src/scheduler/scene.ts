@@ -13,6 +13,7 @@ import type {
 import { hasEnded } from '../clients/podLife.js';
 import { lookupBy } from '../runtime/lookup.js';
 import { onceForEach } from './onceForEach.js';
+import { addAmounts, type Amounts, requestsOf } from './requests.js';
 import { lookupBySelector, selectedAmong, selects } from './selectors.js';
 
 /** The taint of a cordoned node. */
@@ -37,6 +38,8 @@ const byName = lookupBy<KubeObject>((object) => [
 const runningAmong = onceForEach((pods: Pod[]) =>
   pods.filter((pod) => pod.spec?.nodeName !== undefined && !hasEnded(pod)),
 );
+const groupedByNode = onceForEach((pods: Pod[]) => Object.entries(groupBy(pods, nodeOf)));
+const requestsOfAll = onceForEach((pods: Pod[]): Amounts => pods.map(requestsOf).reduce(addAmounts, {}));
 export const podsByNode = lookupBy<Pod>((pod) => [nodeOf(pod)]);
 const budgetsBySelector = lookupBySelector<Budget>(({ spec }) => [spec?.selector]);
 
@@ -47,6 +50,8 @@ export class Scene {
   /** The running pods, and the nodes of those that this copy has moved. Undefined: it runs nowhere. */
   private readonly running: Pod[];
   private readonly moved: Map<Pod, string | undefined>;
+  /** What `requestsOn` returns for the nodes that `place` has changed. */
+  private readonly requests = new Map<string, Amounts>();
 
   constructor(
     readonly objects: SceneObjects,
@@ -54,7 +59,7 @@ export class Scene {
   ) {
     this.nodes = objects.nodes;
     this.running = runningAmong(objects.pods);
-    this.byNode = new Map(original?.byNode ?? Object.entries(groupBy(this.running, nodeOf)));
+    this.byNode = new Map(original?.byNode ?? groupedByNode(this.running));
     this.moved = new Map(original?.moved);
   }
 
@@ -70,6 +75,7 @@ export class Scene {
   /** Changes this scene: a pod that `without` has removed runs on that node. */
   place(pod: Pod, nodeName: string): void {
     this.moved.set(pod, nodeName);
+    this.requests.set(nodeName, addAmounts({ ...this.requestsOn(nodeName) }, requestsOf(pod)));
     this.byNode.set(nodeName, [...this.podsOn(nodeName), pod]);
   }
 
@@ -87,6 +93,10 @@ export class Scene {
 
   podsOn(node: string): Pod[] {
     return this.byNode.get(node) ?? [];
+  }
+
+  requestsOn(node: string): Amounts {
+    return this.requests.get(node) ?? requestsOfAll(this.podsOn(node));
   }
 
   claim(namespace: string, name: string): VolumeClaim | undefined {

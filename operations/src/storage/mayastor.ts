@@ -1,14 +1,16 @@
 import { toSave, type StorageBackend } from './backend.js';
+import { selectedAmong } from '../scheduler/selectors.js';
 import { volumeHasData, identityOf, podsOfNode } from '../workloads/objects.js';
 
 const DRIVER = 'io.openebs.csi-mayastor';
+const ENGINES = { matchLabels: { app: 'io-engine' } };
 
 /** Only Mayastor's own API knows where its replicas are. A node that runs its io-engine may have the last one of any volume. */
 export const mayastor: StorageBackend = (_, cluster) => ({
   name: 'Mayastor',
   copies: () => [],
   lastCopies: (node) => {
-    if (!podsOfNode(node, cluster).some(({ metadata }) => metadata.labels?.['app'] === 'io-engine')) return [];
+    if (podsOfNode(node, { ...cluster, pods: selectedAmong(cluster.pods, ENGINES) }).length === 0) return [];
     return cluster.volumes
       .filter((volume) => volume.spec?.csi?.driver === DRIVER && volumeHasData(volume))
       .map((volume) => ({

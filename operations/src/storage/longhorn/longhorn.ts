@@ -65,12 +65,14 @@ export const longhorn: StorageBackend = async ({ view }, cluster) => {
 class Longhorn implements StorageSystem {
   readonly name = NAME;
   private readonly replicas: Replicas;
+  private readonly unlocated: Map<string, Identity>;
 
   constructor(
     private readonly cluster: ClusterObjects,
     private readonly objects: LonghornObjects,
   ) {
     this.replicas = new Replicas(objects, cluster);
+    this.unlocated = withoutReplicas(objects, cluster);
   }
 
   copies(node: string): Copy[] {
@@ -118,7 +120,7 @@ class Longhorn implements StorageSystem {
         ...(this.outlivesDrain(copy, node) && { next, mustBeDeleted: true }),
       };
     });
-    return [...replicas, ...withoutReplicas(node, this.objects, this.cluster)];
+    return [...replicas, ...unlocatedCopies(node, this.objects, this.unlocated)];
   }
 
   /** Whether a last replica that does not move still counts as healthy after the drain: then Longhorn never deletes it. */
@@ -291,13 +293,7 @@ function lastCopy(volume: string, { metadata, spec }: Replica, cluster: ClusterO
  * Volumes that may be on any disk of Longhorn. Erasure-coded ones have shards instead of replicas, and during an upgrade
  * the cluster may not serve Longhorn's API.
  */
-function withoutReplicas(
-  node: string,
-  { replicas, nodes, volumes }: LonghornObjects,
-  cluster: ClusterObjects,
-): LastCopy[] {
-  const disks = nodes.find(({ metadata }) => metadata.name === node)?.spec?.disks ?? {};
-  if (nodes.length > 0 && Object.keys(disks).length === 0) return [];
+function withoutReplicas({ replicas, volumes }: LonghornObjects, cluster: ClusterObjects): Map<string, Identity> {
   const located = new Set(replicas.map(({ spec }) => spec?.volumeName));
   const found = new Map<string, Identity>();
   for (const { metadata } of volumes)
@@ -308,7 +304,13 @@ function withoutReplicas(
     if (csi?.driver === DRIVER && !located.has(csi.volumeHandle))
       found.set(csi.volumeHandle, identityOf(volume, cluster));
   }
-  return [...found].map(([volume, identity]) => ({
+  return found;
+}
+
+function unlocatedCopies(node: string, { nodes }: LonghornObjects, volumes: Map<string, Identity>): LastCopy[] {
+  const disks = nodes.find(({ metadata }) => metadata.name === node)?.spec?.disks ?? {};
+  if (nodes.length > 0 && Object.keys(disks).length === 0) return [];
+  return [...volumes].map(([volume, identity]) => ({
     ...identity,
     object: `Longhorn volume ${volume}`,
     why: `Longhorn lists no replica of it, so its data cannot be located: it may be on ${node}`,

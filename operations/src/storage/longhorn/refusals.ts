@@ -1,6 +1,7 @@
 import { hasEnded } from '../../clients/podLife.js';
+import { podsByNode } from '../../scheduler/scene.js';
 import type { Departure, StorageObstacle } from '../backend.js';
-import { type ClusterObjects, stayingUsers, usesVolume } from '../../workloads/objects.js';
+import { type ClusterObjects, podsByVolume, stayingUsers } from '../../workloads/objects.js';
 import { DEFAULT_POLICY, DRAIN_POLICY, isDueToMove, type BlockCause, type LonghornDrain } from './drainPolicy.js';
 import {
   endsWithPod,
@@ -46,8 +47,8 @@ export function neverDetached(node: string, objects: LonghornObjects, cluster: C
 /** For a Longhorn without tickets: the volume is in maintenance mode, or no pod uses it. */
 function seemsManual({ spec }: LonghornVolume, claim: string, node: string, { pods }: ClusterObjects): boolean {
   if (spec?.disableFrontend === true) return true;
-  const hasManager = pods.some((pod) => isInstanceManager(pod) && pod.spec?.nodeName === node);
-  return hasManager && !pods.some((pod) => !hasEnded(pod) && usesVolume(pod, claim));
+  const hasManager = podsByNode(pods, [node]).some(isInstanceManager);
+  return hasManager && podsByVolume(pods, [claim]).every(hasEnded);
 }
 
 /** Replicas that fail while the node is away, and that Longhorn would not rebuild. The next node waits for that. */

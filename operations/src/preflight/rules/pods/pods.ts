@@ -1,3 +1,4 @@
+import { once } from 'es-toolkit/function/once';
 import { isUnreachable } from '../../../cluster/unreachableNodes.js';
 import { judgePod, type PodSettings } from '../../../workloads/podFilters.js';
 import { isProbe } from '../../../checks/probe/manifest.js';
@@ -37,6 +38,8 @@ export interface Drain {
   unplaceable: Pod[];
   /** The cluster without the evicted pods. */
   emptied: Scene;
+  /** Each pod fits on another node, but there may not be room for all of them. */
+  crowding: () => FindingOrList;
 }
 
 /** The rules, the dry runs and the costs of a plan ask for the same drains of one snapshot. */
@@ -66,7 +69,8 @@ export function predictDrain(
     sets.get(workloadOf(pod))?.spec?.template?.spec?.nodeName === node ? [node] : fitOf(pod, emptied);
   const fits = new Map(recreated.map((pod) => [pod, fit(pod)]));
   const unplaceable = recreated.filter((pod) => fits.get(pod)?.length === 0);
-  const drain = { node, together, pods, evict, terminating, recreated, fits, unplaceable, emptied };
+  const crowding = once(() => crowdingFindings(node, movingPods(drain), emptied));
+  const drain: Drain = { node, together, pods, evict, terminating, recreated, fits, unplaceable, emptied, crowding };
   predictions.set(key, drain);
   return drain;
 }
@@ -99,7 +103,7 @@ export function podFindings(
     // Kubernetes deletes the pods of a machine that is off, whatever their budgets allow.
     own && isUnreachable(own) ? [] : budgetFindings({ node, evict, unplaceable, repaired }, state, settings, now),
     unplaceable.flatMap((pod) => pendingController(drain, pod, linstorController)),
-    crowdingFindings(node, movingPods(drain), emptied),
+    drain.crowding(),
   ].flat();
 }
 
@@ -141,7 +145,6 @@ function selectorOf(text: string) {
   return { matchLabels: Object.fromEntries(pairs) };
 }
 
-/** Each pod fits on another node, but there may not be room for all of them. */
 export function crowdingFindings(node: string, movable: Pod[], emptied: Scene): FindingOrList {
   const left = withoutRoom(movable, emptied, [node]);
   if (left.length === 0) return [];

@@ -14,7 +14,7 @@ import type {
 import { sortLastCopies, staysOnDataDisk, type KeptPlaces } from '../../../storage/dataDisk.js';
 import { departureOf, obstaclesToLeaving } from '../../../storage/departure.js';
 import { describeCopy, copyName } from '../../../storage/guard.js';
-import { usesVolume } from '../../../workloads/objects.js';
+import { podsByVolume, usesVolume } from '../../../workloads/objects.js';
 import { distinctFindings, findingsAbout, type Finding } from '../../../runtime/findings/finding.js';
 import { namespacedName, type Pod } from '../../../clients/kubernetesObjects.js';
 import { keepsVm, leavesService } from '../../action.js';
@@ -125,9 +125,10 @@ export function nodeStorageFindings(
     return departure.keepsVm && !accepted && directories.has(copy.name);
   };
   // With a data disk, the obstacles include pods that already run on other nodes.
-  const elsewhere = departure.isDiskKept ? [] : runningElsewhere(node, snapshot);
+  const elsewhere = (copy: LastCopy): Pod[] =>
+    copy.remote && !departure.isDiskKept ? runningElsewhere(copy, node, snapshot) : [];
   const separation = (copy: LastCopy): Finding[] =>
-    isNeeded(copy) ? separatedFrom(copy, node, copy.remote ? [...moving, ...elsewhere] : moving) : [];
+    isNeeded(copy) ? separatedFrom(copy, node, [...moving, ...elsewhere(copy)]) : [];
   const obstructed = new Set(obstacles.map(({ object }) => object));
   const disks = snapshot.disks?.[node];
   const volumes = departure.isDiskKept && !departure.keepsVm ? (disks?.volumes ?? []) : [];
@@ -239,9 +240,9 @@ export function departureIn(change: NodeChange, snapshot: ClusterSnapshot): Depa
   return departureOf(way, keptOn(name, snapshot));
 }
 
-function runningElsewhere(node: string, { kubernetes }: ClusterSnapshot): Pod[] {
+function runningElsewhere({ name }: LastCopy, node: string, { kubernetes }: ClusterSnapshot): Pod[] {
   const isElsewhere = ({ spec: { nodeName } = {} }: Pod): boolean => nodeName !== undefined && nodeName !== node;
-  return valueOf(kubernetes)?.pods.filter((pod) => isElsewhere(pod) && !hasEnded(pod)) ?? [];
+  return podsByVolume(valueOf(kubernetes)?.pods ?? [], [name]).filter((pod) => isElsewhere(pod) && !hasEnded(pod));
 }
 
 /**

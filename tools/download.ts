@@ -18,6 +18,9 @@ const STALL_TIMEOUT_MS = 60_000;
 const PAUSES_MS = [250, 2000, 10_000, 20_000];
 const CUT_CONNECTION = ['ECONNRESET', 'UND_ERR_SOCKET'];
 
+/** In MiB. The largest tool has less than 200. */
+const LARGEST = { tool: 1024, checksums: 1 };
+
 /** A failure that another attempt may not have. */
 class Interrupted extends Error {}
 
@@ -37,7 +40,7 @@ export class Downloader {
   async fetch(source: Download, target: string, onBytes?: OnBytes): Promise<void> {
     const archive = `${target}.download`;
     try {
-      const checksums = await this.repeated(() => buffer(this.chunks(source.checksumUrl)));
+      const checksums = await this.repeated(() => buffer(this.chunks(source.checksumUrl, LARGEST.checksums)));
       const expected = checksumFor(basename(source.url), checksums.toString());
       if (expected === undefined) throw new Error(`${source.checksumUrl} has no checksum for ${basename(source.url)}`);
       const found = await this.repeated(() => this.save(source.url, archive, onBytes));
@@ -71,18 +74,21 @@ export class Downloader {
   /** @returns the file's SHA-256 in hexadecimal. */
   private async save(url: string, file: string, onBytes?: OnBytes): Promise<string> {
     const hash = createHash('sha256');
-    await pipeline(this.chunks(url, onBytes), createWriteStream(file));
+    await pipeline(this.chunks(url, LARGEST.tool, onBytes), createWriteStream(file));
     await pipeline(createReadStream(file), hash);
     return hash.digest('hex');
   }
 
-  private async *chunks(url: string, onBytes?: OnBytes): AsyncGenerator<Uint8Array> {
+  private async *chunks(url: string, largestMib: number, onBytes?: OnBytes): AsyncGenerator<Uint8Array> {
     const response = await this.answer(url);
     const total = Number(response.headers.get('content-length')) || undefined;
     let received = 0;
+    const isTooLarge = (): boolean => Math.max(received, total ?? 0) > largestMib * 2 ** 20;
     try {
       for await (const chunk of (response.body ?? []) as AsyncIterable<Uint8Array>) {
-        onBytes?.((received += chunk.length), total);
+        received += chunk.length;
+        if (isTooLarge()) break;
+        onBytes?.(received, total);
         yield chunk;
       }
     } catch (error) {
@@ -90,6 +96,7 @@ export class Downloader {
       const why = hasStalled ? `no data for ${STALL_TIMEOUT_MS / 1000} s` : messageWithCause(error);
       throw new Interrupted(`the download of ${url} was interrupted (${why})`);
     }
+    if (isTooLarge()) throw new Error(`${url} is larger than ${largestMib} MiB`);
   }
 
   private async answer(url: string): Promise<Response> {

@@ -36,7 +36,7 @@ describe('downloads', () => {
   let site = '';
   let failures = 0;
   /** What happens to the next requests for the program. */
-  let troubles: ('cut' | 'reset' | 'late')[];
+  let troubles: ('cut' | 'reset' | 'late' | 'huge')[];
 
   beforeEach(async () => {
     files.clear();
@@ -49,6 +49,7 @@ describe('downloads', () => {
       const trouble = request.url === '/tool' ? troubles.shift() : undefined;
       if (trouble === 'reset') return void request.socket.resetAndDestroy();
       if (trouble === 'late') mock.timers.tick(25_000);
+      if (trouble === 'huge') return void response.writeHead(200, { 'content-length': 2 ** 30 + 1 }).write('a');
       if (trouble === 'cut' && body) {
         response.writeHead(200, { 'content-length': body.length });
         return void response.write(body.subarray(0, body.length / 2), () => response.destroy());
@@ -100,6 +101,15 @@ describe('downloads', () => {
     await new Downloader().fetch(publish('tool', Buffer.from('program')), target());
     assert.equal(readFileSync(target(), 'utf8'), 'program');
     assert.deepEqual(readdirSync(folder.path), ['tool']);
+  });
+
+  it('are refused, and not started again, if the program or its checksum file is too large', async () => {
+    const source = publish('tool', Buffer.from('program'));
+    troubles = ['huge'];
+    await assert.rejects(new Downloader().fetch(source, target()), /tool is larger than 1024 MiB/);
+    files.set('/tool.sha256', Buffer.alloc(2 ** 20 + 1));
+    await assert.rejects(new Downloader().fetch(source, target()), /sha256 is larger than 1 MiB/);
+    assert.deepEqual(readdirSync(folder.path), []);
   });
 
   it('start again when the connection is cut', async () => {

@@ -1,7 +1,7 @@
 import type { CompletedPart, S3Client } from '@aws-sdk/client-s3';
 import { createHash } from 'node:crypto';
-import { text } from 'node:stream/consumers';
-import { onError } from '@prox-ops/operations/runtime/errors';
+import { Readable } from 'node:stream';
+import { answerText, AnswerTooLarge } from '@prox-ops/operations/clients/answerSize';
 import { MIB } from '@prox-ops/operations/runtime/sizes';
 import { CommandError } from '../../run/exit';
 import type { StateLocation } from './location';
@@ -12,6 +12,8 @@ const CONNECT_TIMEOUT = 10_000;
 const IDLE_TIMEOUT = 60_000;
 /** Bytes. S3 takes 10,000 parts of at least 5 MiB. */
 const PART = 8 * MIB;
+/** Of one list. A page has up to 1,000 files, and Pulumi adds two to its history with each update. */
+const MOST_PAGES = 500;
 
 /** The server has accepted the connection, and then sent nothing. */
 export class UnresponsiveBucket extends CommandError {}
@@ -30,8 +32,11 @@ export class S3Files {
     const query = { Bucket: bucket, Prefix: folder === '' ? prefix : `${prefix}${folder}/`, Delimiter: '/' };
     return this.ask(async (client, { paginateListObjectsV2 }) => {
       const paths: string[] = [];
-      for await (const { Contents = [] } of paginateListObjectsV2({ client }, query))
+      let pages = 0;
+      for await (const { Contents = [] } of paginateListObjectsV2({ client }, query)) {
+        if (++pages > MOST_PAGES) throw new AnswerTooLarge(`its list of files has more than ${MOST_PAGES} pages`);
         paths.push(...Contents.flatMap(({ Key }) => Key?.slice(prefix.length) ?? []));
+      }
       return paths;
     });
   }
@@ -48,7 +53,10 @@ export class S3Files {
 
   async read(path: string): Promise<string | undefined> {
     const { NoSuchKey } = await sdk();
-    return text(this.readStream(path)).catch(onError([NoSuchKey], () => undefined));
+    return answerText(Readable.from(this.readStream(path))).catch((error: unknown) => {
+      if (!(error instanceof NoSuchKey)) throw this.explained(error);
+      return undefined;
+    });
   }
 
   async write(path: string, content: string | Buffer): Promise<void> {
@@ -111,6 +119,7 @@ export class S3Files {
     const { region, endpoint, forcePathStyle, profile, responseChecksums } = this.location;
     this.client ??= new s3.S3Client({
       forcePathStyle,
+      streamCollector: async (body: Readable) => Buffer.from(await answerText(body)),
       requestHandler: { connectionTimeout: CONNECT_TIMEOUT, socketTimeout: this.idleTimeout },
       ...(this.omitsChecksums() && { requestChecksumCalculation: 'WHEN_REQUIRED' }),
       ...(isWhenRequired(responseChecksums) && { responseChecksumValidation: 'WHEN_REQUIRED' }),
@@ -125,11 +134,12 @@ export class S3Files {
 
   /** The SDK gives the name TimeoutError to a broken connection, too. */
   private explained(error: unknown): unknown {
-    if (!(error instanceof Error) || error.name !== 'TimeoutError' || 'code' in error) return error;
     const { bucket, endpoint } = this.location;
     const server = endpoint === undefined ? 'AWS' : new URL(endpoint).host;
     const what = `The bucket ${bucket} at ${server}`;
     const next = 'Check that server and the network, then run the command again.';
+    if (error instanceof AnswerTooLarge) return new CommandError(`${what} could not be read: ${error.message}. ${next}`);
+    if (!(error instanceof Error) || error.name !== 'TimeoutError' || 'code' in error) return error;
     return error.message.includes('inactivity')
       ? new UnresponsiveBucket(`${what} has not answered for ${this.idleTimeout / 1000} s. ${next}`)
       : new CommandError(`${what} has accepted no connection within ${CONNECT_TIMEOUT / 1000} s. ${next}`);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { stateLocation } from '../../../../driver/engine/locks/location';
 import { S3Files, UnresponsiveBucket } from '../../../../driver/engine/locks/s3Files';
@@ -45,6 +46,20 @@ describe('the files in a bucket', () => {
   it('gives up on a server that stops in the middle of a file', async () => {
     answer = (_request, response) => response.writeHead(200, { 'content-length': 100 }).write('half');
     await assert.rejects(buffer(files('', 200).readStream('one')), UnresponsiveBucket);
+  });
+
+  it('refuses a file or a list that is too large, and does not ask again', async () => {
+    answer = (_request, response) => Readable.from(Array(300).fill(Buffer.alloc(2 ** 20))).pipe(response);
+    const message = /states at 127\.0\.0\.1:\d+ could not be read: .* larger than 256 MiB\. Check/;
+    await assert.rejects(files().read('one'), message);
+    await assert.rejects(files().list('locks'), message);
+    assert.equal(requests.length, 2);
+  });
+
+  it('gives up on a list that has no last page', async () => {
+    answer = (_request, response) =>
+      response.end(`<Result><NextContinuationToken>${requests.length}</NextContinuationToken></Result>`);
+    await assert.rejects(files().list('locks'), /more than 500 pages/);
   });
 
   it('sends a CRC32 to another server than AWS only if the address or the environment asks for it', async () => {

@@ -13,5 +13,5 @@ export function readStackText(path: string, from = keptFile(path)): string {
 
 /** The names of the stack files in a folder. */
 export function stackFilesIn(directory: string): string[] {
-  return existsSync(directory) ? readdirSync(directory).filter((name) => /^Pulumi\.[^.]+\.yaml$/.test(name)) : [];
+  return existsSync(directory) ? readdirSync(directory).filter((name) => /^Pulumi\..+\.yaml$/.test(name)) : [];
 }

@@ -11,7 +11,8 @@ import { savedAccess, savedStacks } from '../access/savedAccess';
 
 /** @throws CommandError if this stack is the old or the new name of a renamed one, or has lost its stack file. */
 export function refuseRenamedStack(directory: string, stackName: string, environment = process.env): void {
-  const [saved, files] = [savedStacks(directory), stackFilesIn(directory).map((file) => file.split('.')[1] ?? '')];
+  const saved = savedStacks(directory);
+  const files = stackFilesIn(directory).map((file) => file.slice('Pulumi.'.length, -'.yaml'.length));
   const withoutFile = saved.filter(
     (name) =>
       !existsSync(join(directory, `Pulumi.${name}.yaml`)) && existsSync(savedAccess(directory, name).passphrase),

@@ -28,6 +28,12 @@ describe('a second stack file in the folder', () => {
     assert.match(JSON.stringify(advice), /Pulumi\.home\.yaml also has the name small/);
   });
 
+  it('may have a dot in its name', async () => {
+    const directory = folder({ 'Pulumi.home.eu.yaml': BRIEF });
+    const [problem] = await sharedWithOtherStacks(configIn(BRIEF), { directory, stackFile: 'Pulumi.home.yaml' });
+    assert.match(problem?.found ?? '', /^Pulumi\.home\.eu\.yaml also has/);
+  });
+
   for (const [own, forgotten, claim] of [
     ['vip: 10.0.0.19', 'vip: 10.0.0.9', 'the address 10.0.0.9'],
     ['vmId: 202', 'vmId: 101', 'the VM id 101'],

@@ -58,6 +58,11 @@ describe('a stack after `pulumi stack rename`', () => {
     assert.equal(findProject(folder, 'home.eu').stackName, 'home.eu');
   });
 
+  it('may have a dot in its new name', () => {
+    write('Pulumi.home.eu.yaml', `${STATE}/stacks/prox-ops/home.eu.json`);
+    assert.match(refusal(), /home was renamed to home\.eu, /);
+  });
+
   it('is only suspected if the state is on another backend', () => {
     write('Pulumi.cellar.yaml');
     assert.match(refusal(), /If you have renamed the stack to cellar: mv /);

@@ -1,6 +1,7 @@
 import type { DiagnosisFacts, Lists, Member } from '@prox-ops/operations/diagnosis/facts';
 import { readFacts } from '@prox-ops/operations/diagnosis/readFacts';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
+import { once } from 'es-toolkit/function/once';
 import { type NodePlan, planCluster } from '../../../config/plan';
 import { type Mapping, valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
@@ -27,8 +28,7 @@ export async function readClusterFacts(
   const { stack } = view;
   const isBetweenVms = planCluster(config).controlPlanes.length === 1 && savedEtcd(stack, config) !== undefined;
   const halfReplaced = state.halfReplacedNodes();
-  const readEvents = (): Promise<LoggedEvent[]> =>
-    planPorts(stack).readRecentEvents(stack.workspace.workDir, stack.name);
+  const readEvents = once(() => planPorts(stack).readRecentEvents(stack.workspace.workDir, stack.name));
   const events = halfReplaced.length > 0 ? await readEvents() : [];
   const members = membersOf(config, state, isBetweenVms).map((member) => ({
     ...member,

@@ -1,4 +1,4 @@
-import { onceForEach } from '../scheduler/onceForEach.js';
+import { onceForEach } from './onceForEach.js';
 
 /** The items of a list that have any of these keys, in the order of the list. */
 export type Lookup<Base> = <Item extends Base>(list: readonly Item[], keys: readonly string[]) => Item[];

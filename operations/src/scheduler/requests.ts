@@ -1,5 +1,5 @@
 import type { Node, Pod } from '../clients/kubernetesObjects.js';
-import { onceForEach } from './onceForEach.js';
+import { onceForEach } from '../runtime/onceForEach.js';
 
 /** Amounts by resource: CPU in thousandths of a core, everything else in whole units. */
 export type Amounts = Record<string, number>;

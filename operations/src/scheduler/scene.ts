@@ -12,7 +12,7 @@ import type {
 } from '../clients/kubernetesObjects.js';
 import { hasEnded } from '../clients/podLife.js';
 import { lookupBy } from '../runtime/lookup.js';
-import { onceForEach } from './onceForEach.js';
+import { onceForEach } from '../runtime/onceForEach.js';
 import { addAmounts, type Amounts, requestsOf } from './requests.js';
 import { lookupBySelector, selectedAmong, selects } from './selectors.js';
 

@@ -1,7 +1,7 @@
 import { uniqBy } from 'es-toolkit/array/uniqBy';
 import { memoize } from 'es-toolkit/function/memoize';
 import { lookupBy } from '../runtime/lookup.js';
-import { onceForEach } from './onceForEach.js';
+import { onceForEach } from '../runtime/onceForEach.js';
 import type { KubeObject, Node } from '../clients/kubernetesObjects.js';
 import type { V1LabelSelector, V1NodeSelectorRequirement, V1NodeSelectorTerm } from '@kubernetes/client-node';
 

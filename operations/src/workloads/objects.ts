@@ -1,7 +1,7 @@
 import type { Volume, Pod, VolumeClaim, Node } from '../clients/kubernetesObjects.js';
 import { hasEnded } from '../clients/podLife.js';
 import { lookupBy } from '../runtime/lookup.js';
-import { onceForEach } from '../scheduler/onceForEach.js';
+import { onceForEach } from '../runtime/onceForEach.js';
 import { quantity } from '../scheduler/requests.js';
 import { matchesTerms } from '../scheduler/selectors.js';
 

@@ -12,7 +12,7 @@ import { emptyDirLosses } from '../storage/lostEmptyDirs.js';
 import { type Finding, findingsAbout, type FindingOrList } from '../../../runtime/findings/finding.js';
 import type { PreflightRequest } from '../../request.js';
 import { fitOf, withoutRoom } from '../../../scheduler/fit.js';
-import { onceForEach } from '../../../scheduler/onceForEach.js';
+import { onceForEach } from '../../../runtime/onceForEach.js';
 import { namespaceOf, type Scene, type SceneObjects } from '../../../scheduler/scene.js';
 import { selects } from '../../../scheduler/selectors.js';
 import type { KubernetesState } from '../../snapshot.js';

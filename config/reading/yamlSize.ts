@@ -4,7 +4,7 @@ const DOCUMENTS = 2000;
 /** A key with its value, indentation and comment has about this many tokens. */
 const TOKENS_OF_KEY = 10;
 /** The parser needs 40 bytes for each character in double quotes. Other text costs almost nothing. */
-const QUOTED = 16_000_000;
+const QUOTED = 8_000_000;
 
 /** What a token counts as. */
 const KINDS = new Map([

@@ -16,7 +16,7 @@ describe('the size of a YAML file', () => {
     '200,000 list entries': `machine:\n  certSANs:\n${'    - a\n'.repeat(200_001)}`,
     '2,000 documents': DOCUMENT.repeat(2001),
     '2,000,000 words, spaces and lines': '#\n'.repeat(1_000_001),
-    '16,000,000 characters in double quotes': `- "${'a'.repeat(8_000_000)}"\n`.repeat(2),
+    '8,000,000 characters in double quotes': `- "${'a'.repeat(4_000_000)}"\n`.repeat(2),
   }))
     it(`is limited to ${limit} in a patch`, () =>
       assert.match(problemsOfPatch(text), new RegExp(`^1 problem:\n.*a patch file with at most ${limit}.*a.yaml`)));

@@ -138,7 +138,8 @@ export class S3Files {
     const server = endpoint === undefined ? 'AWS' : new URL(endpoint).host;
     const what = `The bucket ${bucket} at ${server}`;
     const next = 'Check that server and the network, then run the command again.';
-    if (error instanceof AnswerTooLarge) return new CommandError(`${what} could not be read: ${error.message}. ${next}`);
+    if (error instanceof AnswerTooLarge)
+      return new CommandError(`${what} could not be read: ${error.message}. ${next}`);
     if (!(error instanceof Error) || error.name !== 'TimeoutError' || 'code' in error) return error;
     return error.message.includes('inactivity')
       ? new UnresponsiveBucket(`${what} has not answered for ${this.idleTimeout / 1000} s. ${next}`)

@@ -33,8 +33,6 @@ const rows = (...lines: string[]): Row[] => lines.map((line) => ({ line }));
 
 /** The generated clusters have budgets that allow no eviction. */
 const INSPECT = { repeats: 3, rows: [{ line: 'inspect', exitCode: 2 }] };
-const BUILD: Row = { line: 'up --yes', prepares: true };
-const IN_LAB = { input: 'nodes', sizes: [4, 40], repeats: 1, open: labStage } satisfies Partial<Part>;
 
 export const PARTS: Record<string, Part> = {
   pods: { ...INSPECT, input: 'pods', sizes: [300, 3000], open: (pods) => apiStage({ pods, volumes: pods / 10 }) },
@@ -77,53 +75,29 @@ export const PARTS: Record<string, Part> = {
       ...['report', 'report --format html', 'stack.edit'],
     ),
   },
+  // Building the lab costs most, so all rows share one.
   nodes: {
-    ...IN_LAB,
+    input: 'nodes',
+    sizes: [3, 30],
+    repeats: 1,
+    open: labStage,
     rows: [
-      BUILD,
-      ...rows('pulumi preview', 'plan', 'check', 'up', 'status', 'health', 'verify', 'versions', 'orphans', 'env'),
+      { line: 'up --yes', prepares: true },
+      ...rows('pulumi preview', 'plan', 'check', 'up', 'status', 'health', 'versions', 'orphans', 'env'),
       ...rows('kubeconfig kubeconfig', 'talosconfig talosconfig', 'adopt --dry-run --talosconfig talosconfig'),
-      ...rows(
-        'secrets ages',
-        'secrets export copy.yaml',
-        'secrets check copy.yaml',
-        'secrets set gitopsKey passphrase',
-      ),
-      ...rows('snapshot', 'backup saved.age --passphrase-file passphrase'),
-      ...rows('restore saved.age --check --passphrase-file passphrase'),
-      ...rows(
-        'catch-up',
-        'pause',
-        'pause --clear',
-        'unlock',
-        'abort',
-        'ci checks checks.json',
-        'ci stopped',
-        'ci init',
-      ),
+      ...rows('secrets ages', 'secrets export copy.yaml', 'secrets check copy.yaml'),
+      ...rows('secrets set gitopsKey passphrase', 'snapshot', 'backup saved.age --passphrase-file passphrase'),
+      ...rows('restore saved.age --check --passphrase-file passphrase', 'verify', 'catch-up'),
+      ...rows('pause', 'pause --clear', 'unlock', 'abort', 'ci checks checks.json', 'ci stopped', 'ci init --public'),
+      ...rows('stack.status', 'stack.plan', 'stack.health', 'stack.check', 'stack.kubeconfig'),
+      ...rows('stack.backup script.age', 'stack.up', 'stack.abort'),
       ...rows(`reboot ${ALONE.node} --yes`, `host drain ${ALONE.host} --yes`, `host resume ${ALONE.host}`),
+      ...rows('secrets rotate --yes', 'shutdown --yes', 'start'),
       ...rows('release v1.12.4', `roll --yes --strategy replace --nodes ${ALONE.node}`, `rollback ${ALONE.node} --yes`),
+      ...rows(`rollback ${ALONE.node} --clear --yes`),
+      ...rows('stack.release v1.12.4', `stack.roll ${ALONE.node}`, `stack.rollback ${ALONE.node}`),
+      ...rows('destroy --yes', 'rebuild --yes'),
     ],
-  },
-  script: {
-    ...IN_LAB,
-    rows: [
-      BUILD,
-      ...rows(
-        'stack.status',
-        'stack.plan',
-        'stack.health',
-        'stack.check',
-        'stack.kubeconfig',
-        'stack.backup saved.age',
-      ),
-      ...rows('stack.up', 'stack.abort', 'stack.release v1.12.4', `stack.roll ${ALONE.node}`),
-      ...rows(`stack.rollback ${ALONE.node}`),
-    ],
-  },
-  'whole-cluster': {
-    ...IN_LAB,
-    rows: [BUILD, ...rows('secrets rotate --yes', 'shutdown --yes', 'start', 'destroy --yes', 'rebuild --yes')],
   },
 };
 

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import Table from 'cli-table3';
+import { sum } from 'es-toolkit/math/sum';
 import { REPOSITORY } from '../../support/stack-files';
-import { costOf } from '../cost';
 import { peakMemory } from '../memory';
 import { GOAL, PARTS, untimedSubjects, WITHOUT_ROW, type Part, type Row } from './parts';
 import type { Stage } from './stage';
@@ -72,24 +72,30 @@ async function measureAll(part: Part, size: number, rows: Row[], failures: strin
   return least;
 }
 
+/** A shell reports the CPU time. That of this process's children would include each server of the lab that a command stops. */
+const TIMED = '"$@"; code=$?; times; exit $code';
+
 async function measure(stage: Stage, { line, exitCode = 0 }: Row): Promise<Usage> {
-  let memory = 0;
-  const { cpu } = await costOf(async () => {
-    const child = stage.start(...commandOf(line));
-    const printed = Promise.all([text(child.stdout!), text(child.stderr!)]);
-    [memory] = await Promise.all([peakMemory(child), once(child, 'close')]);
-    if (child.exitCode !== exitCode)
-      throw new Error(`exit code ${child.exitCode}\n${(await printed).join('').slice(-2000)}`);
-  });
-  return { cpu, memory };
+  const child = stage.start('sh', ['-c', TIMED, 'sh', ...commandOf(line)]);
+  const [stdout, stderr, memory] = await Promise.all([
+    text(child.stdout!),
+    text(child.stderr!),
+    peakMemory(child),
+    once(child, 'close'),
+  ]);
+  if (child.exitCode !== exitCode) throw new Error(`exit code ${child.exitCode}\n${(stdout + stderr).slice(-2000)}`);
+  // The last two are the user time and the system time of its children.
+  const times = [...stdout.matchAll(/(\d+)m(\d+)[.,](\d+)s/g)].slice(-2);
+  const seconds = times.map(([, minutes, whole, fraction]) => Number(minutes) * 60 + Number(`${whole}.${fraction}`));
+  return { cpu: sum(seconds) * 1000, memory };
 }
 
-function commandOf(line: string): [program: string, args: string[]] {
+function commandOf(line: string): string[] {
   const [first = '', ...rest] = line.split(' ');
-  if (first === 'pulumi') return [first, rest];
+  if (first === 'pulumi') return [first, ...rest];
   const [, method] = /^stack\.(\w+)$/.exec(first) ?? [];
-  if (method !== undefined) return [process.execPath, [join(__dirname, 'stackCall.js'), method, ...rest]];
-  return [process.execPath, [join(REPOSITORY, 'driver/bin/prox-ops.js'), first, ...rest]];
+  if (method !== undefined) return [process.execPath, join(__dirname, 'stackCall.js'), method, ...rest];
+  return [process.execPath, join(REPOSITORY, 'driver/bin/prox-ops.js'), first, ...rest];
 }
 
 const cpuText = (ms: number): string => `${(ms / 1000).toFixed(2)} s`;

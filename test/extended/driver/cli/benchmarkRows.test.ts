@@ -7,7 +7,7 @@ describe('the benchmark scale', () => {
     assert.deepEqual(untimedSubjects(), []));
 
   it('names those that have neither', () => {
-    const untimed = untimedSubjects(omit(PARTS, ['script', 'whole-cluster']));
+    const untimed = untimedSubjects(omit(PARTS, ['nodes']));
     for (const subject of ['stack.roll', 'secrets rotate', 'start']) assert.ok(untimed.includes(subject), subject);
   });
 });

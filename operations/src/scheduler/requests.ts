@@ -1,5 +1,5 @@
 import type { Node, Pod } from '../clients/kubernetesObjects.js';
-import { onceForEach } from './onceForEach.js';
+import { onceForEach } from '../runtime/onceForEach.js';
 
 /** Amounts by resource: CPU in thousandths of a core, everything else in whole units. */
 export type Amounts = Record<string, number>;
@@ -31,8 +31,6 @@ export const requestsOf = onceForEach(({ spec = {} }: Pod): Amounts => {
     if (POD_LEVEL.test(resource)) running[resource] = quantity(resource, text);
   return addAmounts(running, amounts(spec.overhead));
 });
-
-export const requestsOfAll = onceForEach((pods: Pod[]): Amounts => pods.map(requestsOf).reduce(addAmounts, {}));
 
 export const allocatableOf = onceForEach(({ status }: Node): Amounts => amounts(status?.allocatable));
 

@@ -98,7 +98,7 @@ function done({ options, plan: { downNodes = [] } }: Rollout): Result {
 /** Does what the first node needs. If that is not the templates, `rollNodes` creates them during its change. */
 async function prepare(rollout: Rollout): Promise<Result | undefined> {
   const { options, plan, nodes, inProgress } = rollout;
-  const [failure] = needsNoPreparation(plan, inProgress)
+  const [failure] = (await needsNoPreparation(options, plan, inProgress))
     ? []
     : await Promise.all([rollout.templates(), startTestPods(rollout)]);
   const prepareNodes = async (): Promise<void> => {
@@ -112,8 +112,8 @@ async function prepare(rollout: Rollout): Promise<Result | undefined> {
  * They run while the first node waits for the templates. If they cannot start, its check starts them, and reports why.
  * A node that is down must not wait for an API that may not answer.
  */
-async function startTestPods({ options, plan, nodes: [first], inProgress }: Rollout): Promise<void> {
-  if (!first || first.isVmGone || inProgress.length > 0 || plan.prepare.length === 0) return;
+async function startTestPods({ options, nodes: [first], inProgress }: Rollout): Promise<void> {
+  if (!first || first.isVmGone || inProgress.length > 0) return;
   await nodeInputs(options.stack, first.name)
     .then(({ inputs }) =>
       new NodeSteps(inputs, stepOptions(options, first.name)).withoutLease('preflight', startFirstProbes),

@@ -50,14 +50,20 @@ export function templatesOf({ prepare }: Pick<RollPlan, 'prepare'>): Pick<RollPl
 
 /**
  * Whether the first node can be changed while the plan's preparation runs. An upgrade in place and its way back use no template,
- * but they need a new schematic. @param inProgress any other node among them may need a template to return to service.
+ * but they need a new schematic. Only one node gets a release before its templates exist: while they fail, each run would
+ * otherwise upgrade one more. @param inProgress any other node among them may need a template to return to service.
  */
-export function needsNoPreparation(
+export async function needsNoPreparation(
+  { stack }: NodeUpdateOptions,
   { prepare, nodes: [first] }: Pick<RollPlan, 'prepare' | 'nodes'>,
   inProgress: string[],
-): boolean {
+): Promise<boolean> {
+  if (prepare.length === 0) return true;
   const isOfTemplate = ({ type }: ResourceChange): boolean => [IMAGE_TYPE, VM_TYPE, GUARD_TYPE].includes(type);
-  return first?.action === 'upgrade' && prepare.every(isOfTemplate) && inProgress.every((name) => name === first.name);
+  if (first?.action !== 'upgrade' || !prepare.every(isOfTemplate) || inProgress.some((name) => name !== first.name))
+    return false;
+  const state = await readState(stack);
+  return state.builtNodes().every(({ name }) => name === first.name || state.releaseOf(name)?.talos !== first.to);
 }
 
 interface VmInputs {

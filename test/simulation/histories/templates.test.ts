@@ -93,6 +93,15 @@ describe('the templates of a new release', () => {
     await assertFinishes();
   });
 
+  it('let no further run upgrade a second node while they fail', async () => {
+    const { world } = history.site;
+    const { buildTemplate } = world;
+    world.buildTemplate = () => buildTemplate().then(() => Promise.reject(new Error('no space left on device')));
+    assert.deepEqual([(await roll(2)).begun, (await roll(2)).begun], [['c1'], []]);
+    world.buildTemplate = buildTemplate;
+    await assertFinishes();
+  });
+
   it('are named as the cause if the first node cannot be recorded without them', async () => {
     // The other slot has no templates yet, and the engine refuses to update a node without its template.
     set('releases.a.talos', 'v1.12.4');

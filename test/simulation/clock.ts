@@ -7,12 +7,14 @@ interface Timer {
   fire: (() => void) | undefined;
 }
 
+export const START = Date.UTC(2026, 10, 21, 12);
+
 /** The simulation waits for something that never happens, or takes longer than any real run. */
 export class Stuck extends Error {}
 
 /** Virtual time: it jumps to the next timer when no other work is left. */
 export class VirtualClock implements Clock {
-  private time = Date.UTC(2026, 10, 21, 12);
+  private time = START;
   private count = 0;
   /** A binary heap. */
   private readonly timers: Timer[] = [];
@@ -64,8 +66,9 @@ export class VirtualClock implements Clock {
     let settled = false;
     const mark = (): void => void (settled = true);
     promise.then(mark, mark);
+    const isSettled = (): boolean => settled;
     for (;;) {
-      await noWorkLeft();
+      await this.noWorkLeft(isSettled);
       if (settled) return promise;
       const next = this.pop();
       if (!next) throw new Stuck('it waits for something that never happens');
@@ -73,6 +76,15 @@ export class VirtualClock implements Clock {
       this.time = Math.max(this.time, next.at);
       next.fire?.();
     }
+  }
+
+  /** Nothing in the simulation does real input or output, so all work is done when Node has no promise left to continue. */
+  protected noWorkLeft(_isSettled: () => boolean): Promise<void> {
+    return new Promise((resolve) => process.nextTick(resolve));
+  }
+
+  protected hasTimers(): boolean {
+    return this.timers.some(({ fire }) => fire);
   }
 
   private push(timer: Timer): void {
@@ -119,8 +131,3 @@ function isBefore(left: Timer, right: Timer): boolean {
 
 /** One for all: the stack of each would cost more than everything else here. */
 const STOPPED = new DOMException('aborted', 'AbortError');
-
-/** Nothing in the simulation does real input or output, so all work is done when Node has no promise left to continue. */
-function noWorkLeft(): Promise<void> {
-  return new Promise((resolve) => process.nextTick(resolve));
-}

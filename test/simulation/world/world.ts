@@ -1,6 +1,6 @@
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { ClusterPlan, NodePlan } from '../../../config/plan';
-import { VirtualClock } from '../clock';
+import { START, VirtualClock } from '../clock';
 import { NO_TROUBLE, type Call, type Process, type Surroundings, type Trouble } from '../process';
 import { Hosts } from '../proxmox/hosts';
 import { KUSTOMIZATION, Truth } from '../truth';
@@ -215,5 +215,3 @@ const HOLDERS = 1_000_000;
 export function volumeOf(vmId: number): string {
   return `ceph:vm-${HOLDERS + vmId}-disk-0`;
 }
-
-const START = new VirtualClock().now();

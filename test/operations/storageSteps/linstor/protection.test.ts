@@ -16,7 +16,7 @@ describe("what protects LINSTOR's data, on three workers", () => {
   beforeEach(() => {
     world = new World();
     world.set({ healthTimeout: 30, healthTries: 1 });
-    linstor = new LinstorWorld(world.clock as never);
+    linstor = new LinstorWorld(world.clock);
     for (const node of WORKERS) linstor.satelliteUp({ node, address: '', generation: 1, dataBytes: 2 ** 37 });
     linstor.seed([
       { name: 'photos', sizeGib: 8, placeCount: 2, nodes: ['w1', 'w2'] },

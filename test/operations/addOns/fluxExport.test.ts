@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { exportFlux } from '../../../operations/src/addOns/fluxExport';
 import { resumeKustomizations, suspendKustomizations } from '../../../operations/src/addOns/fluxSuspension';
-import { FakeKubernetes } from '../support/fakeKubernetes';
 import { World } from '../support/world';
 
 describe('the export of Flux', () => {
@@ -17,12 +16,12 @@ describe('the export of Flux', () => {
   });
   const apps = object('kustomize.toolkit.fluxcd.io/v1', 'Kustomization', 'apps', { path: 'apps' });
   const paused = object('kustomize.toolkit.fluxcd.io/v1', 'Kustomization', 'paused', { suspend: true });
-  let kubernetes: FakeKubernetes;
+  let kubernetes: World['kubernetes'];
 
   const exported = async (): Promise<unknown> => JSON.parse(JSON.stringify(await exportFlux(kubernetes)));
 
   beforeEach(() => {
-    kubernetes = new FakeKubernetes(new World().clock);
+    kubernetes = new World().kubernetes;
   });
 
   it('is empty without Flux', async () => {

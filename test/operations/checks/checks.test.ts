@@ -47,7 +47,7 @@ describe('health checks', () => {
     });
 
     it('fail if a control plane has no healthy etcd voter', async () => {
-      delete world.machine('c3').member;
+      world.machine('c3').loseMember();
       assert.match(await look('nodes'), /^fail: 10\.0\.0\.3: .*not running; 2 members for 3 control planes$/);
       Object.assign(world.machine('c2').member ?? {}, { learner: true });
       assert.match(await look('nodes'), /etcd member c2 is still a learner/);

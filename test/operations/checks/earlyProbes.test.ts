@@ -24,7 +24,7 @@ describe('test pods that start when a returning node is Ready', () => {
     await step(join, 'gate', 'w1', { nextNode: 'w2' });
     await world.clock.run(world.clock.delay(1000));
   };
-  const left = () => [...world.kubernetes.objects.keys()].filter((path) => path.includes('/jobs/'));
+  const left = () => world.kubernetes.paths().filter((path) => path.includes('/jobs/'));
 
   beforeEach(async () => {
     world = new World();

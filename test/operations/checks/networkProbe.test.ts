@@ -48,8 +48,7 @@ describe('network check: a Job on one node', () => {
   const look = async (ctx = context()): Promise<string> =>
     resultText(await world.clock.run(networkCheck.run(newRound(ctx))));
   /** Paths of remaining Jobs and their pods. */
-  const left = (): string[] =>
-    [...world.kubernetes.objects.keys()].filter((path) => /\/jobs\/|\/pods\/prox-ops/.test(path));
+  const left = (): string[] => world.kubernetes.paths().filter((path) => /\/jobs\/|\/pods\/prox-ops/.test(path));
 
   it('tests DNS, service network and pod network from the node, and removes the Job', async () => {
     assert.equal(await look(), 'pass: on w1: cluster DNS, service network, pod network to w2');

@@ -73,7 +73,7 @@ describe('the health of one node', () => {
   it('shows the log of the kubelet, etcd or the API server if that fails', async () => {
     const sources = async (name: string) => (await logs(name)).map(({ source }) => source);
     world.ready('w1', false);
-    delete world.machine('c1').member;
+    world.machine('c1').loseMember();
     world.machine('c2').apiTrouble = 'not ready';
     assert.deepEqual(await Promise.all(['w1', 'c1', 'c2', 'c3'].map(sources)), [
       ['kubelet'],

@@ -15,17 +15,14 @@ describe('a node with another address', () => {
 
   /** The machines get these addresses, and their kubelets report them. */
   function move(addresses: Record<string, string>): void {
-    const { machines } = world.talos;
-    const moved = Object.entries(addresses).map(([name, to]) => ({ name, to, was: machines.get(addressOf(name))! }));
-    for (const { was } of moved) machines.delete(was.address);
-    for (const { name, to, was } of moved) {
-      machines.set(to, { ...was, address: to });
+    for (const [name, to] of Object.entries(addresses)) {
+      world.simulated.machines.of(name)!.address = to;
       report(name, to);
     }
   }
 
   function report(name: string, address: string): void {
-    world.kubernetes.objects.get(`/api/v1/nodes/${name}`).status.addresses = [{ type: 'InternalIP', address }];
+    world.kubernetes.at(`/api/v1/nodes/${name}`).status.addresses = [{ type: 'InternalIP', address }];
   }
 
   async function causes(more: Partial<Member> = {}, known = {}) {
@@ -99,7 +96,7 @@ describe('a node with another address', () => {
   });
 
   it('needs no reservation if another machine has taken its static address', async () => {
-    world.talos.machines.get(addressOf('w1'))!.uuid = 'of-a-stranger';
+    world.machine('w1').vm.uuid = 'of-a-stranger';
     const [cause] = await causes({ mayUseDhcp: false }, { kubernetes: { trouble: 'no route' } });
     assert.match(cause?.message ?? '', /^w1 cannot be reached, because another machine \(UUID of-a-stranger\) has its/);
     assert.equal(cause?.next.text, 'Give that machine another address, or switch it off.');
@@ -112,7 +109,7 @@ describe('a node with another address', () => {
 
   it('is no cause if its kubelet uses another network', async () => {
     report('w1', '172.16.0.1');
-    world.talos.machines.get(addressOf('w1'))!.reachable = false;
+    world.machine('w1').reachable = false;
     assert.deepEqual(await causes(), []);
   });
 

@@ -18,7 +18,7 @@ describe('drain', () => {
   const drain = (): Promise<void> => w1.leave('drain');
   const rejoin = (): Promise<unknown> => w1.join('drain');
   const cordoned = (): boolean => world.node('w1').spec?.unschedulable === true;
-  const pods = (): string[] => [...world.kubernetes.objects.keys()].filter((path) => path.includes('/pods/'));
+  const pods = (): string[] => world.kubernetes.paths().filter((path) => path.includes('/pods/'));
   const evictions = (): string[] => world.kubernetes.writes.filter((line) => line.endsWith('/eviction'));
   const budgetRefuses = (): never => {
     throw new KubernetesError(429, 'TooManyRequests', 'Cannot evict pod as it would violate the budget web', 'POST');
@@ -56,7 +56,7 @@ describe('drain', () => {
     const start = world.clock.now();
     world.clock.after(2_000, () => {
       world.kubernetes.onEvict = () => undefined;
-      world.kubernetes.put(PDB, { metadata: { namespace: 'default' } });
+      world.kubernetes.put(PDB, { spec: { minAvailable: 0, selector: { matchLabels: {} } } });
     });
     await drain();
     assert.match(world.log, /default\/a \(Cannot evict pod as it would violate the budget web\)/);
@@ -92,7 +92,7 @@ describe('drain', () => {
     beforeEach(() => {
       world.set({ drainAttempts: 1, drainTimeout: 60 });
       world.pod('a', 'w1');
-      world.kubernetes.grace = Infinity;
+      world.simulated.workloads.isAlive = () => false;
       const node = world.kubernetes.at('/api/v1/nodes/w1');
       node.spec = { taints: [{ key: 'node.kubernetes.io/unreachable', effect: 'NoExecute' }] };
       node.status.conditions = [{ type: 'Ready', status: 'Unknown' }];
@@ -171,7 +171,7 @@ describe('drain', () => {
   it('fails if a pod never terminates, after one eviction per attempt', async () => {
     world.set({ drainAttempts: 1, drainTimeout: 60 });
     world.pod('a', 'w1');
-    world.kubernetes.grace = Infinity;
+    world.simulated.workloads.isAlive = () => false;
     await expectStepError(drain(), /default\/a \(terminating\)/, /uncordoned/);
     assert.equal(evictions().length, 1);
   });

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
+import { TalosError } from '../../../operations/src/clients/talos';
 import { join } from '../../../operations/src/lifecycle/steps';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { expectStepError } from '../support/expectStepError';
-import { snapshotBytes } from '../support/fakeMachines';
+import { snapshotBytes } from '../support/talos';
 import { change, cluster, preflight } from '../support/preflight';
 import { addressOf, World, type Run } from '../support/world';
 
@@ -42,7 +43,7 @@ describe('etcd membership (I2)', () => {
   });
 
   it('saves a snapshot also for a control plane that has lost its member', async () => {
-    delete world.machine('c1').member;
+    world.machine('c1').loseMember();
     await leaveEtcd();
     assert.equal(files().length, 1);
   });
@@ -69,36 +70,36 @@ describe('etcd membership (I2)', () => {
   });
 
   it('does not count members with errors or learners for the quorum', async () => {
-    member('c3').errors = 'NOSPACE';
+    world.machine('c3').etcdStatus = { errors: 'NOSPACE' };
     await expectStepError(leaveEtcd(), /has 1 of 2/);
-    member('c3').errors = '';
+    world.machine('c3').etcdStatus = {};
     member('c3').learner = true;
     await expectStepError(leaveEtcd(), /600 s \(rollout\.etcdTimeout\).*c3 is still a learner/);
   });
 
   it('checks the member list if the call failed but worked', async () => {
-    world.talos.leaveCutOff = true;
+    const { etcdLeave } = world.talos;
+    const cutOff = new TalosError('unreachable', 'error reading from server: EOF');
+    world.talos.etcdLeave = (address) => etcdLeave(address).then(() => Promise.reject(cutOff));
     await leaveEtcd();
     assert.match(world.log, /talosctl ended with: .*EOF/);
   });
 
   it('fails if the member stays in the list', async () => {
-    world.talos.leaveIgnored = true;
+    world.talos.etcdLeave = () => Promise.resolve();
     await expectStepError(leaveEtcd(), /etcd still lists its member/);
   });
 
   it('only checks the other members if the node is not a member', async () => {
-    delete world.machine('c1').member;
+    world.machine('c1').loseMember();
     await leaveEtcd();
     assert.deepEqual(world.talos.writes, []);
     assert.match(world.log, /the node has no etcd member/);
   });
 
   it('removes the member of a dead node through another member', async () => {
-    const { id, hostname, peerUrls } = member('c1');
-    world.talos.dead.push({ id, hostname, peerUrls, learner: false });
+    world.machine('c1').crashEtcd();
     world.machine('c1').reachable = false;
-    delete world.machine('c1').member;
     await leaveEtcd();
     assert.deepEqual(world.talos.writes, ['remove a1']);
   });
@@ -108,29 +109,34 @@ describe('etcd membership (I2)', () => {
     ['address and another name', 'other', '10.0.0.1'],
   ] as const)
     it(`does not remove a member with the node’s ${title}`, async () => {
-      delete world.machine('c1').member;
-      world.talos.dead.push({ id: 'ff', hostname, peerUrls: [`https://${address}:2380`], learner: false });
+      world.machine('c1').loseMember();
+      world.machine('c1').crashEtcd();
+      world.addDeadMember(hostname, address);
       const { details } = await expectStepError(leaveEtcd());
       assert.deepEqual([details.found, world.talos.writes], [`${hostname} at https://${address}:2380`, []]);
     });
 
   it('finds a member that never started by its address, because it has no name', async () => {
-    delete world.machine('c1').member;
-    world.talos.dead.push({ id: 'ff', hostname: '', peerUrls: [`https://${addressOf('c1')}:2380`], learner: true });
+    world.machine('c1').loseMember();
+    world.machine('c1').crashEtcd();
+    world.addDeadMember('', addressOf('c1'));
     await leaveEtcd();
     assert.deepEqual(world.talos.writes, ['remove ff']);
   });
 
   it('finds a member that advertises a loopback address, because it answers at the node’s address', async () => {
-    member('c1').peerUrls = ['https://[fd00:fe::1]:2380'];
+    const { etcdMembers } = world.talos;
+    const peerUrls = ['https://[fd00:fe::1]:2380'];
+    world.talos.etcdMembers = async (address) =>
+      (await etcdMembers(address)).map((one) => (one.hostname === 'c1' ? { ...one, peerUrls } : one));
     await leaveEtcd();
     assert.equal(world.talos.writes.at(-1), 'leave 10.0.0.1');
   });
 
   for (const hostname of ['c1', ''])
     it(`removes a dead member with the name "${hostname}" at a loopback address of the node`, async () => {
-      delete world.machine('c1').member;
-      world.talos.dead.push({ id: 'ff', hostname, peerUrls: ['https://[fd00:fe::1]:2380'], learner: hostname === '' });
+      world.machine('c1').loseMember();
+      world.addDeadMember(hostname, '[fd00:fe::1]');
       const inputs = world.inputs('c1');
       const node = { ...inputs.node, etcdAddresses: ['fd00:fe::1'] };
       await world.clock.run(leave('etcd', { ...inputs, node }, run.ctx, run.deps));
@@ -158,26 +164,20 @@ describe('etcd membership (I2)', () => {
 
   describe('join', () => {
     it('waits until the member exists, votes, is healthy and has caught up', async () => {
-      const mine = { ...member('c1'), learner: true, raftAppliedIndex: 10 };
-      delete world.machine('c1').member;
-      world.clock.after(5_000, () => void (world.machine('c1').member = mine));
-      world.clock.after(10_000, () => void (mine.learner = false));
-      world.clock.after(20_000, () => void (mine.raftAppliedIndex = 100));
-      assert.deepEqual(await rejoin(), { etcd: 'voter a1' });
+      const machine = world.machine('c1');
+      machine.loseMember();
+      machine.etcdStatus = { raftAppliedIndex: 10 };
+      world.simulated.machines.etcd.start({ name: 'c1', address: machine.address, disk: machine.vm.generation });
+      world.clock.after(20_000, () => void (machine.etcdStatus = {}));
+      assert.deepEqual(await rejoin(), { etcd: 'voter a4' });
       for (const line of ['etcd does not list its member yet', 'still a learner', 'is catching up (10 of 100)']) {
         assert.ok(world.log.includes(line), line);
       }
     });
 
     it('reboots a machine that returns unchanged, because etcd joins again only after a boot', async () => {
-      const mine = member('c1');
       await leaveEtcd();
-      world.talos.onReboot = (machine) => {
-        machine.bootId = 'boot-again';
-        machine.etcdStopped = false;
-        machine.member = mine;
-      };
-      assert.deepEqual(await rejoin(), { etcd: 'voter a1' });
+      assert.deepEqual(await rejoin(), { etcd: 'voter a4' });
       assert.deepEqual(world.talos.writes.slice(3), ['reboot 10.0.0.1 powercycle']);
       assert.match(world.log, /its etcd member has left/);
     });
@@ -188,7 +188,10 @@ describe('etcd membership (I2)', () => {
         await world.clock.run(leave('drain', world.inputs('c1'), run.ctx, run.deps));
         await leaveEtcd();
         await world.clock.run(leave('gate', world.inputs('c1'), run.ctx, run.deps));
-        Object.assign(world.machine('c1'), { stage: 'booting', etcdStopped: false, member: learner });
+        const { etcd } = world.simulated.machines;
+        etcd.stop(learner.address);
+        etcd.members.push(learner);
+        world.machine('c1').status = { stage: 'booting' };
         if (!answers) world.talos.etcdMembers = () => Promise.reject(new Error('no answer'));
         const joining = world.clock.run(join('gate', world.inputs('c1'), run.ctx, run.deps));
         await expectStepError(joining, /600 s \(rollout\.nodeReadyTimeout\): Talos/);

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
+import { TalosError } from '../../../operations/src/clients/talos';
 import { join } from '../../../operations/src/lifecycle/steps';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { runEnvironment } from '../../../operations/src/runtime/contract/runContext';
 import { type LifecycleStep } from '../../../operations/src/runtime/contract/contract';
 import { expectStepError } from '../support/expectStepError';
-import { snapshotBytes } from '../support/fakeMachines';
+import { snapshotBytes } from '../support/talos';
 import { World, type Run } from '../support/world';
 
 const LEAVING: LifecycleStep[] = ['turn', 'drain', 'etcd', 'gate'];
@@ -34,7 +35,7 @@ describe('replacing the only control plane', () => {
 
   /** The engine has deleted the VM and created the next one, which has no etcd. */
   const recreateVm = (): void => {
-    delete world.machine('c1').member;
+    world.machine('c1').loseMember();
   };
 
   it('saves etcd in the last step before its VM is deleted, and does not leave etcd', async () => {
@@ -84,7 +85,7 @@ describe('replacing the only control plane', () => {
     });
 
     it('restarts the kubelets, kube-proxy and CoreDNS of the workers once, one at a time', async () => {
-      world.machine('c1').bootId = 'next VM';
+      world.machine('c1').vm.bootId = 'next VM';
       await rejoin();
       await rejoin();
       assert.deepEqual(
@@ -107,7 +108,7 @@ describe('replacing the only control plane', () => {
           metadata: { labels },
         });
       };
-      world.machine('c1').bootId = 'next VM';
+      world.machine('c1').vm.bootId = 'next VM';
       await rejoin();
       assert.deepEqual(places, []);
     });
@@ -123,7 +124,7 @@ describe('replacing the only control plane', () => {
         if (isDns) places.push(spec().unschedulable || spec().taints.length > 0 ? 'w1' : 'c1');
         world.pod(`${name}-new`, isDns ? places.at(-1)! : nodeName, { metadata: { labels } });
       };
-      world.machine('c1').bootId = 'next VM';
+      world.machine('c1').vm.bootId = 'next VM';
       await rejoin();
       assert.deepEqual(places, ['w1', 'w1', 'c1']);
       assert.equal(world.talos.writes.length, 3);
@@ -143,7 +144,7 @@ describe('replacing the only control plane', () => {
         world.clock.after(40_000, () => setReady('True'));
       };
       setReady('True');
-      world.machine('c1').bootId = 'next VM';
+      world.machine('c1').vm.bootId = 'next VM';
       await rejoin();
       assert.ok(restarts[1]! - restarts[0]! >= 40_000, restarts.join());
     });
@@ -195,7 +196,7 @@ describe('replacing the only control plane', () => {
   it('keeps the snapshot for the next attempt if the new machine refuses it', async () => {
     await takeAll();
     recreateVm();
-    world.talos.refusedSnapshot = 'no space left on device';
+    world.talos.recoverEtcd = () => Promise.reject(new TalosError('other', 'no space left on device'));
     await expectStepError(restore(), /no space left on device/, /its data is in .*for-next-vm\.db/, /prox-ops roll/);
     assert.deepEqual(readdirSync(world.snapshots), ['etcd-test-c1-for-next-vm.db']);
   });

@@ -46,13 +46,13 @@ describe('saving an etcd snapshot', () => {
   });
 
   it('fails if a member is unhealthy, missing or unknown', async () => {
-    world.talos.dead.push({ id: 'ff', hostname: 'c9', peerUrls: ['https://192.0.2.9:2380'], learner: false });
+    world.addDeadMember('c9', '192.0.2.9');
     await assert.rejects(save(), /c9 \(ff\) is not a control plane/);
-    world.talos.dead.pop();
+    world.simulated.machines.etcd.remove('ff');
     world.machine('c2').reachable = false;
     await assert.rejects(save(), /etcd member c2 is not healthy/);
     world.machine('c2').reachable = true;
-    delete world.machine('c3').member;
+    world.machine('c3').loseMember();
     await assert.rejects(save(), /c3 has no member/);
     assert.equal(existsSync(path), false);
   });

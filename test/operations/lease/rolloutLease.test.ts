@@ -269,13 +269,13 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
     });
 
     it('fails if another control plane has a Kubernetes node, but no etcd member', async () => {
-      delete world.machine('c3').member;
+      world.machine('c3').loseMember();
       world.machine('c3').reachable = false;
       await expectStepError(leaveTurn('c2'), /does not answer at 10\.0\.0\.3/);
     });
 
     it('ignores a control plane that was removed for good, but is still in the inputs', async () => {
-      world.talos.machines.delete('10.0.0.3');
+      world.machine('c3').remove();
       world.kubernetes.remove('/api/v1/nodes/c3');
       await leaveTurn('c2');
     });
@@ -373,7 +373,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
         await expectStepError(joinTurn(), /on w1 .*service network.*TIMEOUT/, /prox-ops rollback/);
         assert.ok(jobs.made.length > 0);
         assert.deepEqual(
-          [...world.kubernetes.objects.keys()].filter((path) => path.includes('/jobs/')),
+          world.kubernetes.paths().filter((path) => path.includes('/jobs/')),
           [],
         );
       });
@@ -411,15 +411,11 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
     });
 
     it('drains and reboots a control plane whose etcd member had left when the run was killed', async () => {
-      const { member } = world.machine('c1');
-      assert.ok(member);
+      assert.ok(world.machine('c1').member);
       await leaveTurn('c1');
       await world.clock.run(leave('etcd', world.inputs('c1'), run.ctx, run.deps));
       const cordonedAtBoot: unknown[] = [];
-      world.talos.onReboot = (machine) => {
-        cordonedAtBoot.push(world.node('c1').spec?.unschedulable);
-        Object.assign(machine, { bootId: 'boot-again', etcdStopped: false, member });
-      };
+      world.talos.onReboot = () => void cordonedAtBoot.push(world.node('c1').spec?.unschedulable);
       const found = await world.clock.run(join('turn', world.inputs('c1'), run.ctx, run.deps));
       assert.deepEqual(found, { checks: '4/4' });
       assert.deepEqual(cordonedAtBoot, [true]);

@@ -18,9 +18,9 @@ describe('the state of a rollout in the cluster', () => {
     const condition = { inProgress: true, reason: 'Rolling', message: 'w1, 1 of 2', since: Date.UTC(2026, 0, 1) };
 
     it('is in the status of the driver’s namespace, with the time of its last change', async () => {
-      world.kubernetes.put('/api/v1/namespaces/prox-ops/status', {});
+      world.kubernetes.put('/api/v1/namespaces/prox-ops', {});
       assert.equal(await reportRolloutStatus(world.kubernetes, condition), true);
-      assert.deepEqual(world.kubernetes.at('/api/v1/namespaces/prox-ops/status').status.conditions, [
+      assert.deepEqual(world.kubernetes.at('/api/v1/namespaces/prox-ops').status.conditions, [
         {
           type: 'RolloutInProgress',
           status: 'True',

@@ -3,7 +3,7 @@ import { join } from '../../../operations/src/lifecycle/steps';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { ProxmoxError } from '../../../operations/src/clients/proxmox/client';
 import { expectStepError } from '../support/expectStepError';
-import { CONTROL_PLANES, LEASE, World, WORKERS, type Run } from '../support/world';
+import { CONTROL_PLANES, LEASE, RELEASE, World, WORKERS, type Run } from '../support/world';
 
 describe('gate', () => {
   let world: World;
@@ -170,6 +170,7 @@ describe('gate', () => {
       await drained();
       await world.clock.run(leave('gate', world.inputs('w1'), run.ctx, run.deps));
     };
+    const BOOTING = { stage: 'booting' };
     const machine = (): ReturnType<World['machine']> => world.machine('w1');
 
     it('succeeds if Talos runs, the versions match and the node is Ready', async () => {
@@ -180,8 +181,8 @@ describe('gate', () => {
     it('reports what it waits for', async () => {
       machine().reachable = false;
       world.ready('w1', false);
-      world.clock.after(10_000, () => Object.assign(machine(), { reachable: true, stage: 'booting' }));
-      world.clock.after(20_000, () => Object.assign(machine(), { stage: 'running' }));
+      world.clock.after(10_000, () => Object.assign(machine(), { reachable: true, status: BOOTING }));
+      world.clock.after(20_000, () => (machine().status = {}));
       world.clock.after(30_000, () => world.ready('w1', true));
       await joinNode();
       for (const line of [
@@ -200,7 +201,7 @@ describe('gate', () => {
     });
 
     it('ignores a Node object that still describes the old machine', async () => {
-      machine().bootId = 'new-boot';
+      machine().vm.bootId = 'new-boot';
       const node = world.kubernetes.at('/api/v1/nodes/w1');
       world.clock.after(40_000, () => {
         node.status.nodeInfo.bootID = 'new-boot';
@@ -216,24 +217,24 @@ describe('gate', () => {
       const start = world.clock.now();
       machine().version = 'v1.12.0';
       await expectStepError(joinNode(), /runs Talos v1\.12\.0 instead of v1\.13\.0/, /run the same command again/);
-      Object.assign(machine(), { version: 'v1.13.0', schematic: 'other' });
+      machine().vm.release = { ...RELEASE, schematic: 'other' };
       await expectStepError(joinNode(), /instead of abc123/, /other/);
-      machine().schematic = 'abc123';
+      machine().vm.release = RELEASE;
       world.kubernetes.at('/api/v1/nodes/w1').status.nodeInfo.kubeletVersion = 'v1.35.0';
       await expectStepError(joinNode(), /runs kubelet v1\.35\.0 instead of v1\.36\.3/);
       assert.ok(world.clock.now() - start < 5_000);
     });
 
     it('fails soon if the machine stays in maintenance mode, and names where to look', async () => {
-      machine().stage = 'maintenance';
+      machine().vm.stage = 'maintenance';
       const start = world.clock.now();
       await expectStepError(joinNode(), /stays in maintenance mode.*console/);
       assert.ok(world.clock.now() - start <= 15_000);
     });
 
     it('waits for a machine that is about to leave maintenance mode', async () => {
-      machine().stage = 'maintenance';
-      world.clock.after(5_000, () => Object.assign(machine(), { stage: 'running' }));
+      machine().vm.stage = 'maintenance';
+      world.clock.after(5_000, () => (machine().vm.stage = 'running'));
       const start = world.clock.now();
       await joinNode();
       assert.ok(world.clock.now() - start >= 5_000);
@@ -242,8 +243,8 @@ describe('gate', () => {
 
     it('reboots a stalled machine through Talos', async () => {
       await left();
-      machine().stage = 'booting';
-      world.talos.onReboot = () => world.clock.after(20_000, () => Object.assign(machine(), { stage: 'running' }));
+      machine().status = BOOTING;
+      world.talos.onReboot = () => world.clock.after(20_000, () => (machine().status = {}));
       await joinNode();
       assert.deepEqual(world.talos.writes, ['reboot 10.0.1.1 powercycle']);
       assert.match(world.log, /Talos is booting.*reboot 1 of 2, mode powercycle/);
@@ -251,7 +252,7 @@ describe('gate', () => {
 
     it('fails after maxRemediations reboots, within nodeReadyTimeout', async () => {
       await left();
-      machine().stage = 'booting';
+      machine().status = BOOTING;
       const start = world.clock.now();
       await expectStepError(joinNode(), /600 s.* 2 reboots: Talos is booting/, /prox-ops rollback/);
       assert.equal(world.talos.writes.length, 2);
@@ -270,7 +271,7 @@ describe('gate', () => {
     });
 
     it('never reboots a node that prox-ops has not drained', async () => {
-      machine().stage = 'booting';
+      machine().status = BOOTING;
       await expectStepError(joinNode(), /600 s \(rollout\.nodeReadyTimeout\): Talos/);
       assert.deepEqual(world.talos.writes, []);
     });
@@ -283,7 +284,7 @@ describe('gate', () => {
 
       beforeEach(() => {
         for (const node of [...CONTROL_PLANES, ...WORKERS]) world.ready(node, false, NO_CNI);
-        Object.assign(machine(), { ready: false, unmet: ['nodeReady: node "w1" is not ready'] });
+        machine().status = { ready: false, unmet: ['nodeReady: node "w1" is not ready'] };
       });
 
       it('does not wait until nodes are Ready in a first build, and reports the next step', async () => {
@@ -310,8 +311,8 @@ describe('gate', () => {
     it('tolerates a Kubernetes API that does not answer for a while', async () => {
       await left();
       world.clock.after(1, () => void (world.kubernetes.down = true));
-      machine().stage = 'booting';
-      world.clock.after(30_000, () => Object.assign(machine(), { stage: 'running' }));
+      machine().status = BOOTING;
+      world.clock.after(30_000, () => (machine().status = {}));
       world.clock.after(60_000, () => void (world.kubernetes.down = false));
       await joinNode();
     });

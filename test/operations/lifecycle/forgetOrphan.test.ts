@@ -27,9 +27,8 @@ describe('removing the records of a machine that no longer exists', () => {
   };
   /** Simulates a dead machine that is still in the member list of etcd. */
   const deadMember = (node: string): string => {
-    const { id, hostname, peerUrls } = world.machine(node).member ?? assert.fail();
-    world.talos.dead.push({ id, hostname, peerUrls, learner: false });
-    delete world.machine(node).member;
+    const { id } = world.machine(node).member ?? assert.fail();
+    world.machine(node).crashEtcd();
     gone(node);
     return id;
   };
@@ -68,16 +67,11 @@ describe('removing the records of a machine that no longer exists', () => {
   });
 
   it('removes its etcd member by id, even if another member is dead, too', async () => {
-    for (const number of [4, 5]) {
-      const [address, first] = [`10.0.0.${number}`, world.machine('c1')];
-      const own = { id: `a${number}`, hostname: `c${number}`, peerUrls: [`https://${address}:2380`] };
-      world.talos.machines.set(address, { ...first, address, member: { ...first.member!, ...own } });
-    }
+    world = new World(['c1', 'c2', 'c3', 'c4', 'c5']);
+    run = world.run('run-1');
     const id = deadMember('c1');
     deadMember('c2');
-    const inputs = world.inputs('c1');
-    const access = { ...inputs.access, controlPlanes: [...inputs.access.controlPlanes, '10.0.0.4', '10.0.0.5'] };
-    const removed = forgetOrphan({ ...inputs, access }, { what: 'etcd member', id }, run.ctx, run.deps);
+    const removed = forgetOrphan(world.inputs('c1'), { what: 'etcd member', id }, run.ctx, run.deps);
     await world.clock.run(removed);
     assert.deepEqual(world.talos.writes, [`remove ${id}`]);
     assert.equal(free(), '');

@@ -42,9 +42,7 @@ describe('removing a node for good', () => {
   });
 
   it('removes a stale etcd member', async () => {
-    const { id, hostname, peerUrls } = world.machine('c1').member ?? assert.fail();
-    world.talos.dead.push({ id, hostname, peerUrls, learner: false });
-    delete world.machine('c1').member;
+    world.machine('c1').crashEtcd();
     vmGone(8001, 'c1');
     await forget('c1');
     assert.deepEqual(world.talos.writes, ['remove a1']);

@@ -26,7 +26,7 @@ describe("Talos' manifests", () => {
   beforeEach(() => {
     world = new World();
     applied = [];
-    world.talos.manifestsAt = () => new Map([['11-core-dns', [deployment('dns:2'), SETTINGS]]]);
+    world.talos.manifests = async () => new Map([['11-core-dns', [deployment('dns:2'), SETTINGS]]]);
     world.kubernetes.put(PATH, deployment('dns:1', setBy('talos', IMAGE)));
   });
 
@@ -66,7 +66,7 @@ describe("Talos' manifests", () => {
   });
 
   it('do not apply while the control planes differ', async () => {
-    world.talos.manifestsAt = (at) =>
+    world.talos.manifests = async (at) =>
       new Map([['11-core-dns', [deployment(at === addressOf('c3') ? 'dns:1' : 'dns:2')]]]);
     assert.deepEqual(await states(), ['mixed']);
   });

@@ -29,6 +29,13 @@ describe('the API server of a control plane', () => {
   const fault = () => world.lease()?.metadata.annotations['prox-ops.io/fault'];
   const verbs = () => world.talos.writes.map((line) => line.split(' ')[0]);
 
+  /** So many restarts of a kubelet do not move the VIP. */
+  function ignoreRestarts(count: number): void {
+    const { vip } = world.simulated.machines.controlPlanes;
+    const resign = vip.resign.bind(vip);
+    vip.resign = (node) => void (count-- <= 0 && resign(node));
+  }
+
   describe('before a node leaves', () => {
     for (const node of ['c1', 'w1'])
       it(`must be ready on all other control planes (${node})`, async () => {
@@ -59,13 +66,13 @@ describe('the API server of a control plane', () => {
     });
 
     it('restarts the kubelet again if the VIP stays', async () => {
-      world.talos.ignoredRestarts = 1;
+      ignoreRestarts(1);
       await take('etcd');
       assert.deepEqual(verbs().slice(0, 3), ['restart', 'restart', 'forfeit']);
     });
 
     it('reports a VIP that does not move, and leaves', async () => {
-      world.talos.ignoredRestarts = Infinity;
+      ignoreRestarts(Infinity);
       await take('etcd');
       assert.match(world.log, /it keeps the VIP[^]*left etcd/);
     });
@@ -74,7 +81,7 @@ describe('the API server of a control plane', () => {
       const status = world.talos.etcdStatus.bind(world.talos);
       const late: string[] = [];
       world.talos.etcdStatus = (address) => {
-        if (world.talos.machine(address).etcdStopped) late.push(address);
+        if (!world.talos.machine(address).member) late.push(address);
         return status(address);
       };
       await take('gate');
@@ -124,8 +131,7 @@ describe('the API server of a control plane', () => {
 
   it('makes an upgrade in place roll back if it does not start', async () => {
     world.talos.onUpgrade = (machine, version) => {
-      Object.assign(machine, { version, bootId: version, apiTrouble: version === RELEASE.talos ? undefined : REFUSED });
-      world.kubernetes.at('/api/v1/nodes/c1').status.nodeInfo.bootID = version;
+      machine.apiTrouble = version === RELEASE.talos ? undefined : REFUSED;
     };
     const inputs = { ...world.inputs('c1'), release: { ...RELEASE, talos: 'v1.13.1' } };
     const change = { kind: 'upgrade', image: 'v1.13.1', previous: { image: RELEASE.talos, release: RELEASE } } as const;

@@ -41,13 +41,13 @@ describe('a Node that is deleted while its VM is replaced', () => {
     world.ready('w1', false);
     const old = node();
     world.kubernetes.remove(NODE);
-    world.machine('w1').ready = false;
+    world.machine('w1').status = { ready: false };
     world.clock.after(20_500, () => registers('new', {}, { taints: [NOT_READY] }, old));
     let early: unknown;
     world.clock.after(21_500, () => {
       early = node().spec;
       world.ready('w1', true);
-      world.machine('w1').ready = true;
+      world.machine('w1').status = {};
     });
     await joins('gate', 'drain', 'turn');
     assert.deepEqual(early, { taints: [NOT_READY, TAINT], unschedulable: true });

@@ -28,7 +28,7 @@ describe('a node that is Ready again', () => {
   const drains = () => world.clock.run(leave('drain', world.inputs('w1'), run.ctx, run.deps));
   const reboots = async () => {
     await drains();
-    world.machine('w1').bootId = world.kubernetes.at(NODE).status.nodeInfo.bootID = 'next';
+    world.machine('w1').vm.bootId = world.kubernetes.at(NODE).status.nodeInfo.bootID = 'next';
   };
   const returns = () => joins('gate', 'drain', 'turn');
   const noted = (key: string) => world.lease()?.metadata.annotations[`prox-ops.io/${key}`];
@@ -97,7 +97,7 @@ describe('a node that is Ready again', () => {
 
     it('is cordoned again if its Node was deleted meanwhile', async () => {
       await reboots();
-      world.kubernetes.put(NODE, { metadata: { uid: 'new' }, status: world.kubernetes.at(NODE).status });
+      world.kubernetes.put(NODE, { metadata: { uid: 'new' }, spec: {}, status: world.kubernetes.at(NODE).status });
       await joins('gate');
       assert.ok(isCordoned());
       await joins('drain');

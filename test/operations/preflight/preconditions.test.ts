@@ -60,7 +60,7 @@ describe('the plan and the first step of a node', () => {
 
   it('block the replacement of the only control plane in a CI job, but not its upgrade in place', async () => {
     const home = new LivedIn();
-    for (const name of ['c2', 'c3']) home.world.talos.machines.delete(addressOf(name));
+    for (const name of ['c2', 'c3']) home.world.machine(name).remove();
     const { session, settings } = await home.context();
     const only = [addressOf('c1')];
     const snapshot = await takeClusterSnapshot(new ClusterView(session, only), settings, 0);

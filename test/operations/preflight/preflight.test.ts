@@ -194,7 +194,7 @@ describe('preflight of a rollout', () => {
   });
 
   it('warns that the Kubernetes API stops while the only control plane is away, and blocks its removal', async () => {
-    for (const name of ['c2', 'c3']) world.talos.machines.delete(addressOf(name));
+    for (const name of ['c2', 'c3']) world.machine(name).remove();
     const findings = async (how: Parameters<typeof change>[2]) =>
       (await preflight(world, [change(world, 'c1', how)]))
         .filter(({ node }) => node === 'c1')
@@ -214,7 +214,7 @@ describe('preflight of a rollout', () => {
   it('ignores control planes that are added by this rollout', async () => {
     for (const name of ['c2', 'c3']) {
       world.kubernetes.remove(`/api/v1/nodes/${name}`);
-      world.talos.machines.delete(addressOf(name));
+      world.machine(name).remove();
       world.proxmox.vms.delete(world.inputs(name).node.vmId);
     }
     const added = ['c2', 'c3'].map((name) => change(world, name, { action: 'add' }));

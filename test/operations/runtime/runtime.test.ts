@@ -178,11 +178,17 @@ describe('runtime', () => {
 
     it('does not time out because someone sets the clock', async () => {
       const moving = new VirtualClock();
-      moving.after(2_000, () => (moving.start += 3_600_000));
+      let ahead = 0;
+      moving.after(2_000, () => (ahead = 3_600_000));
+      const set = {
+        now: () => moving.now() + ahead,
+        elapsed: () => moving.elapsed(),
+        delay: moving.delay.bind(moving),
+      };
       let looks = 0;
       const look = (): Promise<{ done: number } | { waiting: string }> =>
         Promise.resolve(++looks === 10 ? { done: looks } : { waiting: 'more' });
-      assert.equal(await moving.run(until({ clock: moving, signal, timeout: 20_000, every: 1_000, look })), 10);
+      assert.equal(await moving.run(until({ clock: set, signal, timeout: 20_000, every: 1_000, look })), 10);
     });
 
     it('does not miss a change during a check', async () => {

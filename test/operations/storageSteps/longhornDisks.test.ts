@@ -46,7 +46,7 @@ describe("Longhorn's disks of a replaced node", () => {
   /** What Longhorn does every 30 seconds: its webhook accepts no removal of a disk that is in use. */
   function longhorn(): void {
     const { spec, status, ...node } = world.kubernetes.at(NODE);
-    const replicas = [...world.kubernetes.objects.keys()].filter((path) => path.startsWith(`${API}/replicas/`));
+    const replicas = world.kubernetes.paths().filter((path) => path.startsWith(`${API}/replicas/`));
     const before = status.diskStatus as Record<string, { diskUUID: string }>;
     const diskStatus = Object.fromEntries(
       Object.keys(spec.disks as object).map((name) => {
@@ -68,7 +68,7 @@ describe("Longhorn's disks of a replaced node", () => {
     const disk = { path: '/var/lib/longhorn', allowScheduling: true, storageReserved: 5, tags: ['ssd'] };
     assert.deepEqual(disks(), { 'default-new': disk });
     assert.deepEqual(
-      [...world.kubernetes.objects.keys()].filter((path) => path.includes('/replicas/')),
+      world.kubernetes.paths().filter((path) => path.includes('/replicas/')),
       [`${API}/replicas/pvc-1-r-w2`],
     );
     assert.match(world.log, /new disk in \/var\/lib\/longhorn/);

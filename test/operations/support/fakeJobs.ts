@@ -1,8 +1,6 @@
-import type { FakeKubernetes } from './fakeKubernetes';
+import type { Any } from '../../simulation/world/apiServer';
+import type { TestKubernetes } from './kubernetes';
 import type { VirtualClock } from './virtualClock';
-
-/* eslint-disable @typescript-eslint/no-explicit-any -- Kubernetes objects of any kind */
-type Any = any;
 
 export type Endings = Record<string, { exitCode: number; message?: string }>;
 
@@ -16,7 +14,7 @@ export class FakeJobs {
   refused: string | undefined;
 
   constructor(
-    private readonly kubernetes: FakeKubernetes,
+    private readonly kubernetes: TestKubernetes,
     private readonly clock: VirtualClock,
   ) {
     kubernetes.onCreate = (path, object) => {

@@ -6,10 +6,12 @@ import { type LifecycleInputs, type StepContext } from '../../../operations/src/
 import type { Holder, Processes } from '../../../operations/src/runtime/processes/processes';
 import type { StepDeps } from '../../../operations/src/step/step';
 import { continueStep } from '../../../operations/src/lifecycle/steps';
-import { FakeKubernetes } from './fakeKubernetes';
 import { FakeLinstor } from './fakeLinstor';
-import { FakeProxmox, FakeTalos, STATIC_PODS, type FakeMachine } from './fakeMachines';
-import { VirtualClock } from './virtualClock';
+import { TestKubernetes } from './kubernetes';
+import { Machine } from './machine';
+import { FakeProxmox } from './proxmox';
+import { Simulated } from './simulated';
+import { STATIC_PODS, talosOf } from './talos';
 
 export const LEASE = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/prox-ops-rollout';
 export const RELEASE = { talos: 'v1.13.0', kubernetes: 'v1.36.3', schematic: 'abc123' };
@@ -21,12 +23,13 @@ export interface Run {
   deps: Partial<StepDeps>;
 }
 
-/** A healthy cluster of three control planes, unless others are given, and three workers, in virtual time. */
+/** The simulation's world with a healthy cluster: three control planes, unless others are given, and three workers. */
 export class World {
-  readonly clock = new VirtualClock();
-  readonly kubernetes = new FakeKubernetes(this.clock);
+  readonly simulated = new Simulated();
+  readonly clock = this.simulated.clock;
+  readonly kubernetes = new TestKubernetes(this.simulated);
   readonly linstor = new FakeLinstor(this.clock);
-  readonly talos = new FakeTalos();
+  readonly talos = talosOf(this.simulated);
   readonly proxmox = new FakeProxmox();
   readonly lines: string[] = [];
   /** Holders of the lease that are gone (true) or alive (false). All others are on another machine. */
@@ -43,6 +46,8 @@ export class World {
 
   constructor(private readonly controlPlanes = CONTROL_PLANES) {
     for (const name of [...controlPlanes, ...WORKERS]) this.addNode(name);
+    // Most tests change c1, and are not about the VIP.
+    this.talos.vip = addressOf(controlPlanes.at(-1)!);
     for (const name of WORKERS) this.linstor.satellite(name);
     this.kubernetes.put('/apis/apps/v1/namespaces/kube-system/deployments/coredns', {
       metadata: { namespace: 'kube-system', labels: { 'k8s-app': 'kube-dns' } },
@@ -59,6 +64,11 @@ export class World {
   addWorker(name: string): void {
     this.addNode(name);
     this.linstor.satellite(name);
+  }
+
+  /** Adds the member `ff` to the list of etcd. One that has never started has no name, and is a learner. */
+  addDeadMember(hostname: string, address: string): void {
+    this.simulated.machines.etcd.members.push({ id: 'ff', hostname, address, learner: hostname === '', disk: 0 });
   }
 
   set(settings: Partial<LifecycleInputs['settings']>): void {
@@ -128,7 +138,7 @@ export class World {
     return this.kubernetes.at(LEASE);
   }
 
-  machine(name: string): FakeMachine {
+  machine(name: string): Machine {
     return this.talos.machine(addressOf(name));
   }
 
@@ -195,35 +205,12 @@ export class World {
   }
 
   private addNode(name: string): void {
-    const { vmId, uuid, host, address, role } = this.target(name);
-    this.kubernetes.put(`/api/v1/nodes/${name}`, {
-      status: {
-        addresses: [{ type: 'InternalIP', address }],
-        conditions: [{ type: 'Ready', status: 'True' }],
-        nodeInfo: { systemUUID: uuid, kubeletVersion: RELEASE.kubernetes, bootID: `boot-${name}` },
-      },
-    });
-    this.proxmox.vms.set(vmId, { vmid: vmId, name, host, uuid });
-    const member = {
-      id: `a${name.slice(1)}`,
-      hostname: name,
-      peerUrls: [`https://${address}:2380`],
-      learner: false,
-      raftIndex: 100,
-      raftAppliedIndex: 100,
-      errors: '',
-    };
-    this.talos.machines.set(address, {
-      address,
-      uuid,
-      stage: 'running',
-      ready: true,
-      reachable: true,
-      version: RELEASE.talos,
-      schematic: RELEASE.schematic,
-      bootId: `boot-${name}`,
-      ...(role === 'controlplane' && { member }),
-    });
+    const { simulated } = this;
+    const node = this.target(name);
+    simulated.addNode({ ...node, hardware: {} } as never, RELEASE);
+    this.kubernetes.remove(`/api/v1/namespaces/kube-system/pods/kube-apiserver-${name}`);
+    this.talos.machines.push(new Machine(simulated.machines.of(name)!, simulated.machines));
+    this.proxmox.vms.set(node.vmId, { vmid: node.vmId, name, host: node.host, uuid: node.uuid });
   }
 
   private processes(id: string): Processes {

@@ -8,7 +8,7 @@ import { runVerification } from '../../../operations/src/verify/verify';
 import { contextOf, resultText } from '../checks/context';
 import { World } from '../support/world';
 import { verifyChecks } from './checks';
-import { snapshotBytes } from '../support/fakeMachines';
+import { snapshotBytes } from '../support/talos';
 
 const NAMES = ['c1', 'c2', 'c3', 'w1', 'w2', 'w3'];
 const VOLSYNC = '/apis/volsync.backube/v1alpha1/namespaces/data';

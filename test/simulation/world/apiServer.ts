@@ -51,6 +51,11 @@ export class ApiServer {
     return [...(this.kinds.get(kind)?.values() ?? [])];
   }
 
+  /** Of all objects. */
+  paths(): string[] {
+    return [...this.kinds.values()].flatMap((objects) => [...objects.keys()]);
+  }
+
   list(path: string, { fieldSelector, labelSelector }: Record<string, string | number> = {}): Any[] | undefined {
     // The path of a collection in a namespace has no name.
     const { kind, namespace } = placeOf(path);

@@ -154,7 +154,7 @@ export class Workloads {
   }
 
   private ownerOf(pod: Any): Workload | undefined {
-    const [owner] = pod.metadata.ownerReferences;
+    const [owner = {}] = pod.metadata.ownerReferences ?? [];
     return this.all.find(
       ({ kind, name, namespace }) => name === owner.name && kind === owner.kind && namespace === pod.metadata.namespace,
     );

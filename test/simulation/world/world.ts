@@ -27,7 +27,7 @@ export interface VolumeSpec {
 
 /** Everything outside prox-ops: the cluster, its machines and its storage. */
 export class World implements Surroundings {
-  readonly clock = new VirtualClock();
+  readonly clock = this.createClock();
   readonly api = new ApiServer(() => this.clock.now());
   readonly workloads = new Workloads(this.api, this.clock);
   readonly linstor = new LinstorWorld(this.clock);
@@ -70,6 +70,10 @@ export class World implements Surroundings {
     this.workloads.onVolume = (volume, node, used) => this.linstor.use(volume, node, used);
     this.proxmox = labHosts && new Hosts(this.clock, this.processes, labHosts);
     for (const template of labHosts ? [] : plan.templates) this.addTemplate(template);
+  }
+
+  protected createClock(): VirtualClock {
+    return new VirtualClock();
   }
 
   onCall = (call: Call): Trouble => {
@@ -126,7 +130,7 @@ export class World implements Surroundings {
     return this.plan.nodes.filter(({ role }) => role === 'worker').map(({ name }) => name);
   }
 
-  private addNode(node: NodePlan, release: Release): void {
+  addNode(node: NodePlan, release: Release): void {
     const { name, role, host, address, uuid, satellite } = node;
     // Proxmox does not know a machine without a VM, and no request has a negative id.
     const vmId = node.metal ? -1 - this.plan.nodes.indexOf(node) : node.vmId;

@@ -7,7 +7,7 @@ import {
 } from '../../../../driver/features/destroy/proxmoxSettings';
 import { Access } from '../../../../lab/proxmox/access/access';
 import { Faults } from '../../../../lab/world/faults';
-import { FakeMemberships } from '../../../operations/support/fakeMachines';
+import { FakeMemberships } from '../../../operations/support/proxmox';
 import { VirtualClock } from '../../../operations/support/virtualClock';
 
 const waitOn = (clock: VirtualClock) => ({ clock, signal: new AbortController().signal, report: () => undefined });

@@ -25,22 +25,10 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
     boots = 0;
     world.linstor.replica('pvc-1', 'w1');
     world.linstor.replica('pvc-1', 'w2');
-    world.talos.onReboot = reboot;
-    world.talos.onUpgrade = (machine, image) => {
-      machine.version = image.split(':')[1] ?? '';
-      reboot(machine);
-    };
+    world.simulated.machines.onBoot = () => void boots++;
   });
 
   afterEach(() => rmSync(world.snapshots, { recursive: true, force: true }));
-
-  /** After a reboot, the kubelet reports the new boot id, too. */
-  function reboot(machine: { address: string; bootId: string }): void {
-    machine.bootId = `boot-${++boots}-${machine.address}`;
-    for (const name of ['w1', 'c1'])
-      if (addressOf(name) === machine.address)
-        world.kubernetes.at(`/api/v1/nodes/${name}`).status.nodeInfo.bootID = machine.bootId;
-  }
 
   function change(node: string, what: InPlaceChange, run = 'run-1'): Promise<InPlaceResult> {
     const { ctx, deps } = world.run(run);
@@ -118,9 +106,7 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
   });
 
   it('upgrades the only control plane, after a snapshot', async () => {
-    const { onUpgrade } = world.talos;
     world = new World(['c1']);
-    world.talos.onUpgrade = onUpgrade;
     assert.deepEqual(await change('c1', UPGRADE), { outcome: 'changed' });
     const upgrade = world.talos.writes.filter((write) => !write.startsWith('pull'));
     assert.deepEqual(upgrade, [`upgrade ${addressOf('c1')} ${UPGRADE.image}`]);
@@ -191,13 +177,12 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
   it('does not call a node unchanged whose next boot may start the new release', async () => {
     world.talos.upgrade = () => Promise.reject(new TalosError('other', 'failed to open config file'));
     await expectStepError(change('w1', UPGRADE), /failed to open config file/, /lease is still held/);
-    assert.equal(world.lease()?.metadata.annotations['prox-ops.io/install-boot'], '"boot-w1"');
+    assert.equal(world.lease()?.metadata.annotations['prox-ops.io/install-boot'], `"${world.machine('w1').vm.bootId}"`);
   });
 
   it('rolls back to the previous image if the wrong version runs after the upgrade', async () => {
     world.talos.onUpgrade = (machine, image) => {
       machine.version = image.endsWith('v1.13.1') ? 'v1.13.9' : RELEASE.talos;
-      reboot(machine);
     };
     const { outcome, why } = await change('w1', UPGRADE);
     assert.equal(outcome, 'rolled back');
@@ -212,7 +197,6 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
       world.talos.etcdStatus = async (address) => ({ ...(await status(address)), version });
       world.talos.onUpgrade = (machine, image) => {
         machine.version = image.endsWith('v1.13.1') ? 'v1.13.9' : RELEASE.talos;
-        reboot(machine);
       };
       const upgrade = change('c1', { ...UPGRADE, previous: { ...UPGRADE.previous, etcd: '3.6' } });
       if (version === '3.6') return assert.equal((await upgrade).outcome, 'rolled back');
@@ -226,7 +210,7 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
     assert.equal(world.lease()?.metadata.annotations['prox-ops.io/node'], 'w1');
     const machine = world.machine('w1');
     machine.reachable = true;
-    world.talos.onReboot = reboot;
+    world.talos.onReboot = () => undefined;
     world.proofs.set('run-1', true);
     assert.deepEqual(await change('w1', REBOOT, 'run-2'), { outcome: 'changed' });
     assertInService();

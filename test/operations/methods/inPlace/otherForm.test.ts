@@ -14,14 +14,6 @@ describe('an installation across Talos 1.14', () => {
 
   beforeEach(() => {
     world = new World();
-    world.talos.onReboot = (machine) => {
-      machine.bootId += '+';
-      world.kubernetes.at('/api/v1/nodes/w1').status.nodeInfo.bootID = machine.bootId;
-    };
-    world.talos.onUpgrade = (machine, image) => {
-      machine.version = image;
-      world.talos.onReboot(machine);
-    };
   });
   afterEach(() => rmSync(world.snapshots, { recursive: true, force: true }));
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { TalosError } from '../../../../operations/src/clients/talos';
 import { OneByOne } from '../../../../operations/src/methods/settings/oneByOne';
-import type { FakeMachine } from '../../support/fakeMachines';
+import type { Machine } from '../../support/machine';
 import { addressOf, CONTROL_PLANES, WORKERS, World } from '../../support/world';
 
 const OLD = 'machine: {type: any}';
@@ -24,7 +24,7 @@ describe('new settings in an update of all nodes', () => {
 
   const guarded = (name: string) => ({ inputs: world.inputs(name), kind: name[0]!, times });
   const tried = () => world.talos.writes.filter((write) => write.endsWith(' try')).map((write) => write.split(' ')[1]);
-  const hasNew = ({ configuration }: FakeMachine) => configuration !== OLD;
+  const hasNew = ({ configuration }: Machine) => configuration !== OLD;
 
   /** As the engine does it: all at once. @returns the errors. */
   async function errorsOf(hooks: Promise<void>[]): Promise<string[]> {
@@ -81,7 +81,7 @@ describe('new settings in an update of all nodes', () => {
     let count = 0;
     world.clock.every(2_000, () => {
       const machine = world.machine('w1');
-      if (hasNew(machine)) ((machine.logs ??= {})[source] ??= []).push(`${count++} ${line}`);
+      if (hasNew(machine)) (machine.logs[source] ??= []).push(`${count++} ${line}`);
     });
   }
 

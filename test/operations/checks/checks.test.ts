@@ -116,7 +116,10 @@ describe('health checks', () => {
       world.linstor.replica('pvc-1', 'w1', 1, { flags: ['INACTIVE'] });
       world.linstor.replica('pvc-1', 'w2');
       world.linstor.find('w2').connection_status = 'OFFLINE';
-      assert.match(await look('storage'), /^fail: pvc-1 on w1: INACTIVE; satellite w2: OFFLINE .*docs\/outages\.md/);
+      assert.match(
+        await look('storage'),
+        /^fail: pvc-1 on w1: INACTIVE, unknown[^;]*; pvc-1 on w2: unknown[^;]*; satellite w2: OFFLINE .*docs\/outages\.md/,
+      );
     });
 
     it('fails if Ceph is not HEALTH_OK, with the reasons', async () => {

@@ -13,10 +13,7 @@ describe('the report about replicated volumes', () => {
       spec: { csi: { driver, volumeHandle: name }, claimRef: { namespace: 'data', name: `claim-of-${name}` } },
     });
 
-  const state = (name: string, node: string, disk: string): void => {
-    const replica = world.linstor.replica(name, node);
-    Object.assign(replica.volumes?.[0]?.state ?? {}, { disk_state: disk });
-  };
+  const state = (name: string, node: string, disk: string): void => world.linstor.replica(name, node, 1, { disk });
 
   it('distinguishes complete, degraded, lost and unknown volumes', async () => {
     for (const name of ['whole', 'one', 'syncs', 'lost', 'gone']) volume(name);
@@ -41,7 +38,7 @@ describe('the report about replicated volumes', () => {
 
   it('reports a volume as lost if it is only on new disks, unless the volume itself is new', async () => {
     const made = (name: string, node: string, created: number) =>
-      void world.linstor.replica(name, node, 1, { create_timestamp: created });
+      world.linstor.replica(name, node, 1, { create_timestamp: created });
     for (const node of ['w1', 'w2']) {
       made('before', node, 1_000);
       made('after', node, 3_000);
@@ -78,12 +75,11 @@ describe('the report about replicated volumes', () => {
   });
 
   it('does not report a healthy volume without DRBD as lost, although it has no disk state', async () => {
-    const plain = { state: {}, layer_object: { type: 'STORAGE' } };
-    for (const node of ['w1', 'w2']) delete world.linstor.replica('plain', node, 1, plain).volumes?.[0]?.state;
+    for (const node of ['w1', 'w2']) world.linstor.replica('plain', node, 1, { drbd: false });
     const { adopted, lost } = await storageReport(world.kubernetes, world.linstor);
     assert.deepEqual({ adopted, lost }, { adopted: ['plain'], lost: [] });
     // Its satellite does not answer.
-    for (const replica of world.linstor.list) delete replica.state;
+    for (const node of ['w1', 'w2']) world.linstor.find(node).connection_status = 'OFFLINE';
     const silent = await storageReport(world.kubernetes, world.linstor);
     assert.deepEqual(silent.lost, []);
     assert.deepEqual(silent.stranded, ['plain: no replica can be used, w1 unknown, w2 unknown']);
@@ -96,10 +92,8 @@ describe('the report about replicated volumes', () => {
     ['DUnknown', 'Inconsistent'],
   ] as const)
     it(`advises to keep a volume that is ${old} on its old disk and ${empty} on a new one`, async () => {
-      for (const [node, disk] of Object.entries({ w1: old, w2: empty })) {
-        const replica = world.linstor.replica('photos', node, 1, { create_timestamp: 1_000 });
-        Object.assign(replica.volumes?.[0]?.state ?? {}, { disk_state: disk });
-      }
+      for (const [node, disk] of Object.entries({ w1: old, w2: empty }))
+        world.linstor.replica('photos', node, 1, { create_timestamp: 1_000, disk });
       const report = await storageReport(world.kubernetes, world.linstor, { nodes: ['w2'], since: 2_000, kept: {} });
       const found = `photos: no replica can be used, w1 ${old}, w2 ${empty} on a new disk`;
       assert.deepEqual([report.lost, report.degraded], [[], [found]]);

@@ -407,7 +407,7 @@ describe('the rollout lease, which allows only one rollout at a time', () => {
       world.linstor.find('w1').flags = ['EVACUATE'];
       await joinTurn();
       assert.deepEqual(world.linstor.writes, ['restore w1']);
-      assert.deepEqual(world.linstor.find('w1').flags ?? [], []);
+      assert.deepEqual(world.linstor.find('w1').flags, []);
     });
 
     it('drains and reboots a control plane whose etcd member had left when the run was killed', async () => {

@@ -22,8 +22,7 @@ describe('removing the records of a machine that no longer exists', () => {
   const gone = (node: string): void => {
     world.machine(node).reachable = false;
     world.ready(node, false);
-    const satellite = world.linstor.nodesList.find(({ name }) => name === node);
-    if (satellite) satellite.connection_status = 'OFFLINE';
+    if (node.startsWith('w')) world.linstor.find(node).connection_status = 'OFFLINE';
   };
   /** Simulates a dead machine that is still in the member list of etcd. */
   const deadMember = (node: string): string => {

@@ -21,8 +21,7 @@ describe('removing a node for good', () => {
   const vmGone = (vmid: number, node: string): void => {
     world.proxmox.vms.delete(vmid);
     world.machine(node).reachable = false;
-    const satellite = world.linstor.nodesList.find(({ name }) => name === node);
-    if (satellite) satellite.connection_status = 'OFFLINE';
+    if (node.startsWith('w')) world.linstor.find(node).connection_status = 'OFFLINE';
   };
 
   it('removes it from Kubernetes and LINSTOR, and releases the lease', async () => {

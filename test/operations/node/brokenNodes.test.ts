@@ -25,7 +25,7 @@ describe('several broken nodes', () => {
   const inProgress = () => world.lease()?.metadata.annotations['prox-ops.io/node'];
 
   it('are replaced one by one with the option that the blocker names', async () => {
-    world.linstor.nodesList.find(({ name }) => name === 'w2')!.connection_status = 'OFFLINE';
+    world.linstor.find('w2').connection_status = 'OFFLINE';
     world.pod('nfs-csi-x', 'w2', { metadata: of('DaemonSet', 'nfs-csi'), status: { conditions: [] } });
     assert.match(await site.plan(), /prox-ops roll --replace w1 --set rollout.acceptMissing=node\/w2$/m);
     await expectStepError(site.firstStep(), /while w2 is unhealthy\. w2 is not Ready/);

@@ -23,7 +23,7 @@ describe('nodes whose VMs are gone with their host', () => {
 
   beforeEach(() => {
     home = new LivedIn();
-    delete home.world.linstor.replica('pvc-1', 'w1').state;
+    home.world.linstor.replica('pvc-1', 'w1');
     lose(home.world, 'c1', 'w1');
   });
 

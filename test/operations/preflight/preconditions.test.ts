@@ -17,7 +17,7 @@ const edit = ({ kubernetes }: World, more: object): unknown =>
 const OUR_MARK = { metadata: { annotations: { 'prox-ops.io/cordoned-by': 'run-0' } } };
 
 function unlist({ linstor, kubernetes }: World): void {
-  linstor.find('w1').name = 'other';
+  linstor.unregister('w1');
   kubernetes.put('/apis/piraeus.io/v1/linstorsatellites/w1', {});
 }
 

@@ -151,7 +151,6 @@ describe('preflight of a rollout', () => {
   it('does not block a dead node for its own replicas, if they return with its data disk', async () => {
     world.linstor.replica('pvc-1', 'w1');
     world.linstor.replica('pvc-1', 'w2');
-    delete world.linstor.list[0]?.state;
     world.linstor.find('w1').connection_status = 'OFFLINE';
     const kept = change(world, 'w1', KEEPS_DISK);
     assert.deepEqual(blockers(await preflight(world, [kept])), []);
@@ -245,13 +244,12 @@ describe('preflight of a rollout', () => {
   });
 
   it('blocks the last copy of a volume in an unguarded pool if LINSTOR cannot move it', async () => {
-    const photos = world.linstor.replica('photos', 'w1', 1, { layer_object: { type: 'STORAGE' }, state: {} });
-    Object.assign(photos.volumes?.[0] ?? {}, { storage_pool_name: 'second' });
+    world.linstor.replica('photos', 'w1', 1, { drbd: false, pool: 'second' });
     assertBlocks(await plan('w1'), 'linstor-no-target', 'resource photos', 'not replicated by DRBD');
   });
 
   it('reports LINSTOR snapshots that only the replaced node has', async () => {
-    world.linstor.snapshotsList = [{ name: 'daily', resource_name: 'db', snapshots: [{ node_name: 'w1' }] }];
+    world.linstor.stored.list = [{ name: 'daily', resource_name: 'db', snapshots: [{ node_name: 'w1' }] }];
     world.linstor.replica('db', 'w1', 1);
     assertBlocks(await plan('w1'), 'linstor-snapshot-at-risk', 'db/daily');
     world.linstor.rest = '1.26.0';
@@ -260,7 +258,7 @@ describe('preflight of a rollout', () => {
 
   it('asks beforehand about a LINSTOR snapshot whose other copy the same run deletes', async () => {
     const snapshots = [{ node_name: 'w1' }, { node_name: 'w2' }];
-    world.linstor.snapshotsList = [{ name: 'daily', resource_name: 'db', snapshots }];
+    world.linstor.stored.list = [{ name: 'daily', resource_name: 'db', snapshots }];
     for (const { node_name: node } of snapshots) world.linstor.replica('db', node, 1);
     assert.ok((await plan('w2')).every(({ code }) => code !== 'linstor-snapshot-at-risk'));
     assertBlocks(await plan('w1', 'w2'), 'linstor-snapshot-at-risk', 'w2', 'db/daily');
@@ -275,7 +273,8 @@ describe('preflight of a rollout', () => {
     world.linstor.find('w1').flags = ['EVACUATE'];
     const found = await plan('w1');
     assertBlocks(found, 'linstor-satellite-flagged', 'node w1', 'EVACUATE');
-    assertBlocks(found, 'linstor-no-target', 'resource big', '500.0 GiB');
+    // With the metadata of DRBD.
+    assertBlocks(found, 'linstor-no-target', 'resource big', '500.1 GiB');
     world.linstor.down = true;
     assertBlocks(await plan('w1'), 'unreachable', "LINSTOR's controller");
   });
@@ -333,7 +332,7 @@ describe('preflight of a rollout', () => {
     const out = ['w1', 'w2'];
     for (const name of out) {
       world.ready(name, false);
-      delete world.linstor.replica(`pvc-${name}`, name).state;
+      world.linstor.replica(`pvc-${name}`, name);
       world.linstor.find(name).connection_status = 'OFFLINE';
       world.proxmox.vms.delete(change(world, name).vmId);
     }

@@ -211,7 +211,7 @@ describe('a batch, step by step', () => {
     await leaveStep('turn', 'w2');
     await leaveStep('evacuation', 'w2');
     await leaveStep('gate', 'w2');
-    Object.assign(world.linstor.list[0] ?? {}, { flags: ['INACTIVE'] });
+    world.linstor.model.cluster.replica('r1', 'w3')!.flags.add('INACTIVE');
     await expectStepError(leaveStep('gate', 'w2'), /LINSTOR has 1 faulty replica/);
   });
 

@@ -22,20 +22,17 @@ describe('a node with LINSTOR data', () => {
 
   describe('the last copy of a volume', () => {
     /** The only copy of a volume, in an unguarded pool. */
-    const lastCopy = (more = {}): void => {
-      const replica = world.linstor.replica('photos', 'w1', 5, more);
-      Object.assign(replica.volumes?.[0] ?? {}, { storage_pool_name: 'second' });
-    };
+    const lastCopy = (more = {}): void => world.linstor.replica('photos', 'w1', 5, { pool: 'second', ...more });
 
     it('is moved from any pool before its node is deleted', async () => {
       lastCopy();
       await evacuate();
       assert.deepEqual(world.linstor.on('w1'), []);
-      assert.equal(world.linstor.list.filter(({ name }) => name === 'photos').length, 1);
+      assert.equal(world.linstor.holders('photos').length, 1);
     });
 
     it('prevents the replacement if LINSTOR cannot move it', async () => {
-      lastCopy({ layer_object: { type: 'STORAGE' }, state: {} });
+      lastCopy({ drbd: false });
       await w1.refuses('evacuation', 'linstor-no-target', /photos .*not replicated by DRBD/, /not changed/);
       assert.deepEqual(asked(), []);
     });
@@ -49,11 +46,11 @@ describe('a node with LINSTOR data', () => {
 
   describe('a snapshot that only this node has', () => {
     const snapshot = (...nodes: string[]): void =>
-      void (world.linstor.snapshotsList = [
+      void (world.linstor.stored.list = [
         { name: 'daily', resource_name: 'pvc-1', snapshots: nodes.map((node_name) => ({ node_name })) },
       ]);
 
-    const holders = () => world.linstor.snapshotsList[0]?.snapshots?.map(({ node_name }) => node_name);
+    const holders = () => world.linstor.stored.list[0]?.snapshots?.map(({ node_name }) => node_name);
 
     const accept = (...names: string[]): void =>
       void world.set({ expendableVolumes: names.map((name) => `snapshot:pvc-1/${name}`) });
@@ -64,14 +61,14 @@ describe('a node with LINSTOR data', () => {
       snapshot('w1');
       await evacuate();
       assert.deepEqual(asked(), ['copy daily to w2', 'evacuate w1', 'delete daily on w1']);
-      assert.deepEqual([holders(), world.linstor.snapshotsList[0]?.flags], [['w2'], undefined]);
+      assert.deepEqual([holders(), world.linstor.stored.list[0]?.flags], [['w2'], undefined]);
     });
 
     it('is not copied once another node has it', async () => {
       snapshot('w1', 'w2');
       await evacuate();
       assert.deepEqual(asked(), ['evacuate w1', 'delete daily on w1']);
-      assert.deepEqual([holders(), world.linstor.snapshotsList[0]?.flags], [['w2'], undefined]);
+      assert.deepEqual([holders(), world.linstor.stored.list[0]?.flags], [['w2'], undefined]);
     });
 
     it('is not copied without consent, which no pattern gives', async () => {
@@ -82,21 +79,21 @@ describe('a node with LINSTOR data', () => {
     });
 
     it('is not copied by the evacuation if it is taken after the step has begun', async () => {
-      const replica = world.linstor.replica('pvc-2', 'w1', 1, { state: { in_use: true } });
+      world.linstor.replica('pvc-2', 'w1', 1, { inUse: true });
       world.clock.after(5_000, () => {
         snapshot('w1', 'w2');
-        replica.state = { in_use: false };
+        world.linstor.simulated.use('pvc-2', 'w1', false);
       });
       await evacuate();
-      assert.deepEqual([holders(), world.linstor.snapshotsList[0]?.flags], [['w2'], undefined]);
+      assert.deepEqual([holders(), world.linstor.stored.list[0]?.flags], [['w2'], undefined]);
     });
 
     for (const isKilled of [false, true])
       it(`is the only one that is lost until the owner agrees again${isKilled ? ', also after a kill' : ''}`, async () => {
         snapshot('w1');
-        world.linstor.snapshotsList.push({ name: 'weekly', resource_name: 'pvc-1', snapshots: [{ node_name: 'w1' }] });
+        world.linstor.stored.list.push({ name: 'weekly', resource_name: 'pvc-1', snapshots: [{ node_name: 'w1' }] });
         accept('daily', 'weekly');
-        world.linstor.shipping.status = 'Lost';
+        world.linstor.stored.shipping.status = 'Lost';
         if (isKilled) {
           leave('evacuation', world.inputs('w1'), w1.run.ctx, w1.run.deps).catch(() => undefined);
           await world.clock.pass(10_000);
@@ -105,7 +102,7 @@ describe('a node with LINSTOR data', () => {
         await expectStepError(evacuate(), /pvc-1\/daily/);
         await w1.refuses('evacuation', 'linstor-snapshot-gone', /pvc-1\/daily/);
         assert.deepEqual(asked(), ['copy daily to w2']);
-        world.linstor.shipping.status = 'Success';
+        world.linstor.stored.shipping.status = 'Success';
         accept('weekly');
         await evacuate();
         assert.deepEqual(holders(), ['w2']);
@@ -122,7 +119,7 @@ describe('a node with LINSTOR data', () => {
 
     it('stays on the node if its copy fails, although LINSTOR lists that copy', async () => {
       snapshot('w1');
-      world.linstor.shipping.status = 'Failed';
+      world.linstor.stored.shipping.status = 'Failed';
       await expectStepError(evacuate(), /pvc-1\/daily/);
       await expectStepError(evacuate(), /pvc-1\/daily/);
       assert.deepEqual(world.linstor.writes, ['copy daily to w2']);
@@ -139,10 +136,10 @@ describe('a node with LINSTOR data', () => {
 
     it('is not deleted with the VM, also if the evacuation of an earlier release has left a damaged copy', async () => {
       snapshot('w1');
-      world.linstor.list = [];
+      for (const node of ['w1', 'w2']) world.linstor.forget('pvc-1', node);
       await expectStepError(w1.leave('gate'), /replica of snapshot pvc-1\/daily/);
       snapshot('w1', 'w3');
-      world.linstor.snapshotsList[0]!.flags = ['DELETE', 'FAILED_DEPLOYMENT'];
+      world.linstor.stored.list[0]!.flags = ['DELETE', 'FAILED_DEPLOYMENT'];
       await expectStepError(w1.leave('gate'), /replica of snapshot pvc-1\/daily/);
     });
   });
@@ -169,7 +166,7 @@ describe('a node with LINSTOR data', () => {
     });
 
     it('causes an error if LINSTOR does not know a running satellite', async () => {
-      world.linstor.nodesList = world.linstor.nodesList.filter(({ name }) => name !== 'w1');
+      world.linstor.unregister('w1');
       await refused('linstor-mismatch', /satellite w1/);
     });
 

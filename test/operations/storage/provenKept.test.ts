@@ -64,7 +64,7 @@ describe('data counts as kept only if that is proven', () => {
 
   it('moves the replicas of LINSTOR away if the system disk has a raw volume', async () => {
     machine().moreVolumes = [RAW];
-    for (const node of ['w1', 'w2']) home.world.linstor.replica('pvc-1', node, 100);
+    for (const node of ['w1', 'w2']) home.world.linstor.replica('pvc-1', node, 10);
     await w1.leave('turn', 'drain', 'evacuation');
     assert.deepEqual(home.world.linstor.on('w1'), []);
   });

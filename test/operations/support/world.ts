@@ -6,8 +6,8 @@ import { type LifecycleInputs, type StepContext } from '../../../operations/src/
 import type { Holder, Processes } from '../../../operations/src/runtime/processes/processes';
 import type { StepDeps } from '../../../operations/src/step/step';
 import { continueStep } from '../../../operations/src/lifecycle/steps';
-import { FakeLinstor } from './fakeLinstor';
 import { TestKubernetes } from './kubernetes';
+import { TestLinstor } from './linstor';
 import { Machine } from './machine';
 import { FakeProxmox } from './proxmox';
 import { Simulated } from './simulated';
@@ -28,7 +28,7 @@ export class World {
   readonly simulated = new Simulated();
   readonly clock = this.simulated.clock;
   readonly kubernetes = new TestKubernetes(this.simulated);
-  readonly linstor = new FakeLinstor(this.clock);
+  readonly linstor = new TestLinstor(this.simulated);
   readonly talos = talosOf(this.simulated);
   readonly proxmox = new FakeProxmox();
   readonly lines: string[] = [];
@@ -48,7 +48,6 @@ export class World {
     for (const name of [...controlPlanes, ...WORKERS]) this.addNode(name);
     // Most tests change c1, and are not about the VIP.
     this.talos.vip = addressOf(controlPlanes.at(-1)!);
-    for (const name of WORKERS) this.linstor.satellite(name);
     this.kubernetes.put('/apis/apps/v1/namespaces/kube-system/deployments/coredns', {
       metadata: { namespace: 'kube-system', labels: { 'k8s-app': 'kube-dns' } },
       spec: { replicas: 2 },
@@ -63,7 +62,6 @@ export class World {
   /** Adds a worker with a LINSTOR satellite. */
   addWorker(name: string): void {
     this.addNode(name);
-    this.linstor.satellite(name);
   }
 
   /** Adds the member `ff` to the list of etcd. One that has never started has no name, and is a learner. */

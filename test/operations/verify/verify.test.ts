@@ -220,14 +220,13 @@ describe('verification', () => {
       world.linstor.replica('db', 'w1');
       world.linstor.replica('db', 'w2');
       assert.match(await look('replicas'), /^pass: 1 /);
-      const second = world.linstor.list[1]?.volumes?.[0];
-      Object.assign(second?.state ?? {}, { disk_state: 'Inconsistent' });
+      world.linstor.report('db', 'w2', { disk: 'Inconsistent' });
       await assertProblems('replicas', ['db', '1 of 2']);
     });
 
     it('fail if the resource group is not known', async () => {
       world.linstor.replica('db', 'w1');
-      world.linstor.groupsList = [];
+      world.linstor.groups = () => Promise.resolve([]);
       await assertProblems('replicas', ['db', 'resource group']);
     });
 

@@ -19,7 +19,6 @@ import { autoplaceDefinition } from '../../../lab/linstor/model/place.js';
 
 /** Milliseconds. */
 const SYNC_PER_GIB = 2_500;
-const OPERATOR = 5_000;
 const EVICTION = 'DrbdOptions/AutoEvictAllowEviction';
 
 /** The lab's model of LINSTOR and the Piraeus operator, in virtual time. */
@@ -29,6 +28,8 @@ export class LinstorWorld {
   /** Faults: a full pool, a synchronisation without progress. */
   full = false;
   stuck = false;
+  /** Milliseconds until the operator reacts. */
+  operatorDelay = 5_000;
   private readonly satellites = new Map<string, SatelliteHost>();
   private readonly answers = new Map<string, unknown>();
   private answeredAt = 0;
@@ -158,7 +159,7 @@ export class LinstorWorld {
   /** The operator reverts an evacuation after a while, and creates missing pools. */
   private operate(): void {
     if (unreconciled(this.model).length === 0) this.operatorAt = Infinity;
-    else if (this.operatorAt === Infinity) this.operatorAt = this.clock.now() + OPERATOR;
+    else if (this.operatorAt === Infinity) this.operatorAt = this.clock.now() + this.operatorDelay;
     else if (this.clock.now() >= this.operatorAt) {
       this.operatorAt = Infinity;
       reconcile(this.model);

@@ -118,15 +118,14 @@ describe('a node whose data disk outlives its VM', () => {
     beforeEach(() => {
       world.linstor.replica('pvc-1', 'w1', 100);
       world.linstor.replica('pvc-1', 'w2', 100);
+      world.linstor.setFree('w3', 200 * 2 ** 20);
     });
 
-    const diskState = (node: string, disk_state: string): void => {
-      const replica = world.linstor.list.find(({ node_name }) => node_name === node);
-      Object.assign(replica?.volumes?.[0] ?? {}, { state: { disk_state } });
-    };
+    const diskState = (node: string, disk: string): void =>
+      world.linstor.report(node === 'w3' ? 'pvc-2' : 'pvc-1', node, { disk });
     const held = (): unknown[] => [
       world.linstor.properties['BalanceResourcesEnabled'],
-      world.linstor.find('w1').props?.['DrbdOptions/AutoEvictAllowEviction'],
+      world.linstor.find('w1').props['DrbdOptions/AutoEvictAllowEviction'],
     ];
 
     it('leaves with its replicas: LINSTOR neither evacuates nor evicts it', async () => {
@@ -138,7 +137,7 @@ describe('a node whose data disk outlives its VM', () => {
     });
 
     it('returns when only the changed data was copied, and restores the properties', async () => {
-      world.linstor.find('w1').props = { 'DrbdOptions/AutoEvictAllowEviction': 'True' };
+      world.linstor.find('w1').props['DrbdOptions/AutoEvictAllowEviction'] = 'True';
       await w1.leave('turn', 'drain', 'evacuation', 'gate');
       diskState('w1', 'SyncTarget(99.00%)');
       await w1.join('evacuation', 'drain');
@@ -150,7 +149,8 @@ describe('a node whose data disk outlives its VM', () => {
       const start = world.clock.now();
       const found = (await w1.join('turn')) as { copied: string };
       assert.ok(world.clock.now() - start >= 4_800_000, 'no time limit while data is copied');
-      assert.equal(Number(found.copied), Math.round(2 ** 30));
+      // One percent of the volume, with the metadata of DRBD.
+      assert.equal(Number(found.copied), Math.round((100 * 2 ** 30 + 24 * 2 ** 20) / 100));
       assert.deepEqual(held(), [undefined, 'True']);
       assert.deepEqual(world.linstor.writes, []);
       assert.equal(lease('node'), undefined);
@@ -187,11 +187,6 @@ describe('a node whose data disk outlives its VM', () => {
       });
 
     it('is replaced if its machine is dead: then its replicas are faulty until it returns', async () => {
-      const [dead, alive] = world.linstor.list;
-      delete dead?.state;
-      Object.assign(alive ?? {}, {
-        layer_object: { type: 'DRBD', drbd: { connections: { w1: { connected: false, message: 'Connecting' } } } },
-      });
       world.linstor.find('w1').connection_status = 'OFFLINE';
       world.ready('w1', false);
       await w1.leave('turn', 'evacuation');
@@ -199,20 +194,16 @@ describe('a node whose data disk outlives its VM', () => {
     });
 
     it('is refused while a pod on another node uses the only replica', async () => {
-      world.linstor.list = world.linstor.list.filter(({ node_name }) => node_name === 'w1');
-      world.linstor.replica('pvc-1', 'w3', 0, { flags: ['DISKLESS'], state: { in_use: true } });
+      world.linstor.forget('pvc-1', 'w2');
+      world.linstor.replica('pvc-1', 'w3', 0, { flags: ['DISKLESS'], inUse: true });
       await w1.refuses('turn', 'linstor-used-remotely', /on w3 .*pvc-1/, /lease was released/);
       assert.deepEqual(held(), [undefined, undefined]);
     });
 
     it('is refused if DRBD would stop the IO of a volume', async () => {
-      const definitions = world.linstor.definitions.bind(world.linstor);
-      world.linstor.definitions = async () =>
-        (await definitions()).map((one) => ({ ...one, props: { 'DrbdOptions/Resource/quorum': 'majority' } }));
+      world.linstor.model.cluster.definition('pvc-1')!.props['DrbdOptions/Resource/quorum'] = 'majority';
       await w1.refuses('turn', 'linstor-quorum-lost', /1 of its 2/);
       world.linstor.replica('pvc-1', 'w3', 0, { flags: ['DISKLESS', 'TIE_BREAKER'] });
-      const breaker = world.linstor.list.at(-1)?.volumes?.[0];
-      Object.assign(breaker ?? {}, { state: { disk_state: 'Diskless' } });
       await w1.leave('turn');
     });
 
@@ -241,7 +232,7 @@ describe('a node whose data disk outlives its VM', () => {
 
     it('keeps its empty storage pool, because the data disk is missing', async () => {
       await w1.leave('turn', 'drain', 'evacuation', 'gate');
-      world.linstor.blankDisks.add('w1');
+      world.linstor.blankDisks('w1');
       await expectStepError(w1.join('evacuation'), /LINSTOR shows no capacity/, /the data disk/);
       assert.deepEqual(world.linstor.writes, []);
     });

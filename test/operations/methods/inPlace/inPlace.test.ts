@@ -3,8 +3,8 @@ import { rmSync } from 'node:fs';
 import { TalosError } from '../../../../operations/src/clients/talos';
 import { changeInPlace, abortInPlace, type InPlaceChange, type InPlaceResult } from '../../support/inPlace';
 import { expectStepError } from '../../support/expectStepError';
-import { POOL } from '../../support/fakeLinstor';
-import { addressOf, RELEASE, World } from '../../support/world';
+import { POOL } from '../../support/linstorCluster';
+import { addressOf, RELEASE, WORKERS, World } from '../../support/world';
 
 const NEW = { ...RELEASE, talos: 'v1.13.1' };
 const REBOOT: InPlaceChange = { kind: 'reboot', mode: 'default' };
@@ -39,7 +39,7 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
 
   function assertInService(): void {
     assert.notEqual(world.node('w1').spec?.unschedulable, true);
-    assert.deepEqual(world.linstor.find('w1').flags ?? [], []);
+    assert.deepEqual(world.linstor.find('w1').flags, []);
     assert.equal(world.lease()?.spec['holderIdentity'], '');
   }
 
@@ -122,8 +122,8 @@ describe('a node is rebooted or upgraded with every guard of a replacement', () 
   });
 
   it('restores the node without a reboot if its replicas cannot move', async () => {
-    for (const name of world.linstor.free.keys()) world.linstor.free.set(name, 0);
-    world.linstor.list = world.linstor.list.filter(({ node_name }) => node_name !== 'w2');
+    world.linstor.forget('pvc-1', 'w2');
+    for (const name of WORKERS) world.linstor.setFree(name, 0);
     const { outcome, why } = await change('w1', REBOOT);
     assert.equal(outcome, 'restored');
     assert.match(why ?? '', new RegExp(`room on other nodes|${POOL}`));

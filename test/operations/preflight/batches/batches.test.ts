@@ -7,7 +7,8 @@ import type { NodeChange, PreflightRequest } from '../../../../operations/src/pr
 import type { ClusterSnapshot as Snapshot, KubernetesState } from '../../../../operations/src/preflight/snapshot';
 import { LinstorSystem } from '../../../../operations/src/storage/linstor/linstor';
 import { isDiskful } from '../../../../operations/src/storage/linstor/rules';
-import { diskful, POOL } from '../../support/fakeLinstor';
+import { diskful } from '../../support/linstor';
+import { POOL } from '../../support/linstorCluster';
 import type { LinstorSnapshot } from '../../../../operations/src/clients/linstor/types';
 
 const RELEASE = { talos: 'v1.13.0', kubernetes: 'v1.36.3' };

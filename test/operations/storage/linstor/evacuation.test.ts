@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { leave } from '../../../../operations/src/migrations/storedProviders';
 import { expectStepError } from '../../support/expectStepError';
-import { entry } from '../../support/fakeLinstor';
+import { entry } from '../../support/linstor';
 import { World } from '../../support/world';
 import { NodeSteps } from '../nodeSteps';
 
@@ -20,13 +20,13 @@ describe('evacuation of LINSTOR replicas', () => {
   });
 
   const evacuate = (): Promise<void> => w1.leave('evacuation');
-  const flags = (): string[] => world.linstor.find('w1').flags ?? [];
+  const flags = (): string[] => world.linstor.find('w1').flags;
   const asked = (): string[] => world.linstor.writes;
 
   it('sends one request, reports progress, and returns when no replica is left', async () => {
     await evacuate();
     assert.deepEqual(world.linstor.on('w1'), []);
-    assert.deepEqual(world.linstor.on('w3'), ['pvc-2', 'pvc-1']);
+    assert.deepEqual(world.linstor.on('w3'), ['pvc-1', 'pvc-2']);
     assert.deepEqual(asked(), ['evacuate w1']);
     assert.deepEqual(flags(), ['EVACUATE'], 'no new replicas may be placed here before the VM is deleted');
     assert.match(world.log, /1 replica to move: 10 % of 10\.0 GiB done \(pvc-1\)/);
@@ -45,16 +45,16 @@ describe('evacuation of LINSTOR replicas', () => {
   const alone = { type: 'DRBD', drbd: { connections: { w3: { connected: false, message: 'StandAlone' } } } };
   const onEveryNode = (): void => {
     world.linstor.replica('pvc-1', 'w3', 10);
-    world.linstor.groupsList = [{ name: 'replicated', select_filter: { place_count: 3 } }];
+    world.linstor.placeCount = 3;
   };
   const refusals: [title: string, prepare: () => unknown, code: string, facts: RegExp][] = [
     ['a resource is faulty', replica('x', 'w2', { layer_object: alone }), 'linstor-faulty', /x on w2: StandAlone/],
     ['a replica has no state', replica('x', 'w3', { state: undefined }), 'linstor-faulty', /x on w3: unknown/],
     ['another satellite has a flag', satellite('w2', { flags: ['DELETE'] }), 'linstor-satellite-unready', /w2: DELETE/],
     ['someone else evacuates it', satellite('w1', { flags: ['EVACUATE'] }), 'linstor-satellite-flagged', /EVACUATE/],
-    ['no pool has room', () => world.linstor.free.set('w3', 1024), 'linstor-no-target', /10\.0 GiB.*on w3.* 0\.0 GiB/],
+    ['no pool has room', () => world.linstor.setFree('w3', 1024), 'linstor-no-target', /10\.0 GiB.*on w3.* 0\.0 GiB/],
     ['every other node has a copy', onEveryNode, 'linstor-no-target', /pvc-1 .*no other node may/],
-    ['a replica has no DRBD', replica('x', 'w1', { layer_object: { type: 'STORAGE' } }), 'linstor-no-target', /DRBD/],
+    ['a replica has no DRBD', replica('x', 'w1', { drbd: false }), 'linstor-no-target', /DRBD/],
   ];
   for (const [title, prepare, code, facts] of refusals)
     it(`fails before the request if ${title}`, async () => {
@@ -65,31 +65,20 @@ describe('evacuation of LINSTOR replicas', () => {
 
   it('does not need space for a surplus replica', async () => {
     world.linstor.replica('pvc-1', 'w3', 10);
-    world.linstor.free.set('w2', 0).set('w3', 0);
-    world.linstor.syncTime = 0;
-    world.clock.after(3_000, () => {
-      world.linstor.list = world.linstor.list.filter(({ node_name }) => node_name !== 'w1');
-    });
+    for (const node of ['w2', 'w3']) world.linstor.setFree(node, 0);
     await evacuate();
   });
 
   it('moves a single replica to another node', async () => {
     world.linstor.replica('sole', 'w1', 1);
     await evacuate();
-    assert.deepEqual(world.linstor.list.filter(({ name }) => name === 'sole').length, 1);
+    assert.deepEqual(world.linstor.holders('sole').length, 1);
   });
 
   it('leaves a replica in an unguarded pool if another node has a good copy', async () => {
-    for (const node of ['w1', 'w2']) {
-      const other = world.linstor.replica('scratch', node, 1);
-      Object.assign(other.volumes?.[0] ?? {}, { storage_pool_name: 'scratch' });
-    }
+    for (const node of ['w1', 'w2']) world.linstor.replica('scratch', node, 1, { pool: 'scratch' });
     world.linstor.answers = [[entry('warning', 1020, "Resource 'scratch' cannot be evacuated")]];
-    world.clock.after(5_000, () => {
-      world.linstor.list = world.linstor.list.filter(
-        (replica) => replica.name !== 'pvc-1' || replica.node_name !== 'w1',
-      );
-    });
+    world.clock.after(5_000, () => world.linstor.forget('pvc-1', 'w1'));
     await evacuate();
     assert.match(world.log, /unguarded .*'scratch'/);
   });
@@ -118,9 +107,8 @@ describe('evacuation of LINSTOR replicas', () => {
   });
 
   it('waits until replicas are released before it sends the request', async () => {
-    const replica = world.linstor.list[0];
-    if (replica) replica.state = { in_use: true };
-    world.clock.after(8_000, () => replica && (replica.state = { in_use: false }));
+    world.linstor.simulated.use('pvc-1', 'w1', true);
+    world.clock.after(8_000, () => world.linstor.simulated.use('pvc-1', 'w1', false));
     assert.ok(await w1.textOf('linstor-still-in-use'));
     await evacuate();
     assert.match(world.log, /still uses pvc-1/);
@@ -132,7 +120,7 @@ describe('evacuation of LINSTOR replicas', () => {
   });
 
   it('fails and clears the flag after linstorEvacuationTimeout if the synchronisation is stuck', async () => {
-    world.linstor.syncTime = Infinity;
+    world.linstor.simulated.stuck = true;
     const start = world.clock.now();
     await expectStepError(evacuate(), /2700 s \(linstor\.evacuationTimeout\).*pvc-1/, /cancelled/);
     assert.ok(world.clock.now() - start >= 2_700_000);
@@ -140,11 +128,8 @@ describe('evacuation of LINSTOR replicas', () => {
   });
 
   it('names the faulty replica that keeps it from ending', async () => {
-    world.linstor.syncTime = Infinity;
-    world.clock.after(5_000, () => {
-      for (const { volumes: [volume] = [] } of world.linstor.list)
-        if (volume?.state?.disk_state?.startsWith('SyncTarget')) volume.state.disk_state = 'Outdated';
-    });
+    world.linstor.simulated.stuck = true;
+    world.clock.after(5_000, () => world.linstor.report('pvc-1', 'w3', { disk: 'Outdated' }));
     await expectStepError(evacuate(), /linstor\.evacuationTimeout/, /faults: pvc-1 on \w+: Outdated/);
   });
 
@@ -162,8 +147,8 @@ describe('evacuation of LINSTOR replicas', () => {
   });
 
   it('continues when the Piraeus operator clears the flag while replicas move', async () => {
-    world.linstor.syncTime = 100_000;
-    world.clock.after(3_000, () => delete world.linstor.find('w1').flags);
+    world.linstor.model.world.syncPerGib = 10_000;
+    world.clock.after(3_000, () => (world.linstor.find('w1').flags = []));
     await evacuate();
     assert.deepEqual(world.linstor.on('w1'), []);
     assert.deepEqual(asked(), ['evacuate w1']);
@@ -171,26 +156,27 @@ describe('evacuation of LINSTOR replicas', () => {
   });
 
   it('keeps new replicas off the node until it returns, even after the Piraeus operator has cleared the flag', async () => {
+    const before = { ...world.linstor.find('w1').props };
     await evacuate();
-    delete world.linstor.find('w1').flags;
-    const target = (): string | undefined => world.linstor.find('w1').props?.['AutoplaceTarget'];
+    world.linstor.find('w1').flags = [];
+    const target = (): string | undefined => world.linstor.find('w1').props['AutoplaceTarget'];
     assert.equal(target(), 'False');
     await w1.join('evacuation');
-    assert.deepEqual(world.linstor.find('w1').props, {});
+    assert.deepEqual(world.linstor.find('w1').props, before);
   });
 
   it('does not change the AutoplaceTarget that a user has set', async () => {
-    world.linstor.find('w1').props = { AutoplaceTarget: 'true' };
+    const before = { ...Object.assign(world.linstor.find('w1').props, { AutoplaceTarget: 'true' }) };
     await evacuate();
-    assert.deepEqual([asked(), world.linstor.find('w1').props], [['evacuate w1'], { AutoplaceTarget: 'true' }]);
+    assert.deepEqual([asked(), world.linstor.find('w1').props], [['evacuate w1'], before]);
   });
 
   it('resumes after a killed run, even if the Piraeus operator has cleared the flag', async () => {
-    world.linstor.syncTime = 100_000;
+    world.linstor.model.world.syncPerGib = 10_000;
     const killed = leave('evacuation', world.inputs('w1'), w1.run.ctx, w1.run.deps);
     killed.catch(() => undefined);
     await world.clock.pass(20_000);
-    delete world.linstor.find('w1').flags;
+    world.linstor.find('w1').flags = [];
     w1.nextRun();
     await evacuate();
     assert.deepEqual(asked(), ['evacuate w1']);
@@ -199,7 +185,7 @@ describe('evacuation of LINSTOR replicas', () => {
 
   it('keeps watching the replicas when the request gets no answer in time', async () => {
     world.linstor.answerTime = 400_000;
-    world.linstor.syncTime = 350_000;
+    world.linstor.model.world.syncPerGib = 35_000;
     await evacuate();
     assert.deepEqual(world.linstor.on('w1'), []);
     assert.deepEqual(asked(), ['evacuate w1']);
@@ -208,10 +194,16 @@ describe('evacuation of LINSTOR replicas', () => {
 
   describe('with an extra node, where an unnecessary request would create an unnecessary copy', () => {
     beforeEach(() => world.addWorker('w4'));
-    const copies = (): number => world.linstor.list.filter(({ name }) => name === 'pvc-1').length;
+    const copies = (): number => world.linstor.holders('pvc-1').length;
 
     it('does not repeat the request while LINSTOR deletes the old replicas', async () => {
-      world.linstor.deleteTime = 90_000;
+      const { resources } = world.linstor;
+      const old = (await resources()).find(({ node_name }) => node_name === 'w1')!;
+      const isDeleting = () => world.linstor.on('w1').length === 0 && world.clock.elapsed() < 100_000;
+      world.linstor.resources = async () => [
+        ...(await resources()),
+        ...(isDeleting() ? [{ ...old, flags: ['DELETE'] }] : []),
+      ];
       await evacuate();
       assert.deepEqual(asked(), ['evacuate w1']);
       assert.equal(copies(), 2);
@@ -255,7 +247,7 @@ describe('evacuation of LINSTOR replicas', () => {
   });
 
   it('does nothing for a dead node that LINSTOR does not list', async () => {
-    world.linstor.nodesList = world.linstor.nodesList.filter(({ name }) => name !== 'w1');
+    world.linstor.unregister('w1');
     world.ready('w1', false);
     await evacuate();
     assert.match(world.log, /not registered/);

@@ -10,7 +10,7 @@ import {
   runningSyncs,
   unsettled,
 } from '../../../../operations/src/storage/linstor/rules';
-import { diskful } from '../../support/fakeLinstor';
+import { diskful } from '../../support/linstor';
 
 /** A healthy DRBD replica with changes. */
 function replica(change: Partial<LinstorResource> = {}, volume: Partial<LinstorVolume> = {}): LinstorResource {

@@ -4,6 +4,9 @@ import { expectStepError } from '../../support/expectStepError';
 import { World } from '../../support/world';
 import { NodeSteps } from '../../storage/nodeSteps';
 
+/** The requests that make LINSTOR add the missing tie breakers. */
+const TIE_BREAKERS = ['modify pvc-1', 'modify pvc-2'];
+
 describe('LINSTOR after a replacement', () => {
   let world: World;
   let w1: NodeSteps;
@@ -26,42 +29,46 @@ describe('LINSTOR after a replacement', () => {
   it('restores the node, waits for LINSTOR, and checks the number of replicas', async () => {
     await evacuate();
     assert.deepEqual(await rejoin(), { linstor: 'restored' });
-    assert.deepEqual(world.linstor.find('w1').flags, undefined);
+    assert.deepEqual(world.linstor.find('w1').flags, []);
     assert.equal(world.lease()?.metadata.annotations['prox-ops.io/evacuation'], undefined);
   });
 
   it('deletes the empty storage pool of the old disks, and waits until the operator has recreated it', async () => {
     await evacuate();
-    world.linstor.blankDisks.add('w1');
+    world.linstor.blankDisks('w1');
+    world.linstor.startOperator();
     const start = world.clock.now();
     await rejoin();
-    assert.deepEqual(asked(), ['evacuate w1', 'restore w1', 'delete pool lvm-thick of w1']);
+    assert.deepEqual(asked(), ['evacuate w1', 'restore w1', 'delete pool lvm-thick of w1', ...TIE_BREAKERS]);
     assert.ok(world.clock.now() - start >= 60_000);
     assert.ok((await world.linstor.pools()).every(({ total_capacity: total }) => total !== 0));
   });
 
   it('waits for the storage pool again if the first run was killed after it deleted the empty one', async () => {
     await evacuate();
-    world.linstor.blankDisks.add('w1');
+    world.linstor.blankDisks('w1');
+    world.linstor.startOperator();
     join('evacuation', world.inputs('w1'), w1.run.ctx, w1.run.deps).catch(() => undefined);
     await world.clock.pass(20_000);
     w1.nextRun();
     await rejoin();
-    assert.ok(world.linstor.free.has('w1'));
+    assert.ok((await world.linstor.pools()).some((pool) => pool.node_name === 'w1' && pool.provider_kind === 'LVM'));
     assert.equal(asked().filter((write) => write.startsWith('delete pool')).length, 1);
   });
 
   it('does not delete a pool that no operator would recreate, and reports what to do', async () => {
     await evacuate();
-    world.linstor.operator = false;
-    world.linstor.blankDisks.add('w1');
+    delete world.linstor.pool('w1').props['Aux/piraeus.io/managed-by'];
+    world.linstor.blankDisks('w1');
     await expectStepError(rejoin(), /no capacity for lvm-thick/, /source\.hostDevices/);
     assert.deepEqual(asked(), ['evacuate w1', 'restore w1']);
   });
 
   it('waits for running synchronisations after an interrupted evacuation', async () => {
     world.set({ linstorEvacuationTimeout: 2 });
+    world.linstor.simulated.stuck = true;
     await expectStepError(evacuate(), /linstor\.evacuationTimeout/);
+    world.linstor.simulated.stuck = false;
     const start = world.clock.now();
     await rejoin();
     assert.ok(world.clock.now() - start >= 5_000);
@@ -90,7 +97,7 @@ describe('LINSTOR after a replacement', () => {
 
   it('fails and reports the replicas if the synchronisation never ends', async () => {
     await evacuate();
-    for (const { volumes } of world.linstor.list) volumes![0]!.state = { disk_state: 'SyncTarget(5.00%)' };
+    world.linstor.report('pvc-1', 'w2', { disk: 'SyncTarget(5.00%)' });
     await expectStepError(rejoin(), /1800 s \(linstor\.settleTimeout\).*pvc-1 on w2: SyncTarget/);
   });
 
@@ -103,14 +110,14 @@ describe('LINSTOR after a replacement', () => {
   });
 
   function loseReplica(): void {
-    world.linstor.list = world.linstor.list.filter(({ name, node_name }) => name !== 'pvc-1' || node_name !== 'w3');
+    world.linstor.forget('pvc-1', 'w3');
   }
 
   it('replaces a replica that was lost during the evacuation', async () => {
     await evacuate();
     loseReplica();
     assert.deepEqual(await rejoin(), { linstor: 'restored' });
-    assert.equal(world.linstor.list.filter(({ name }) => name === 'pvc-1').length, 2);
+    assert.equal(world.linstor.holders('pvc-1').length, 2);
   });
 
   it('replaces it with a lease of an earlier release, and drops its note about lost replicas', async () => {
@@ -150,7 +157,7 @@ describe('LINSTOR after a replacement', () => {
   it('only waits for the satellite if the node never left', async () => {
     world = new World();
     w1 = new NodeSteps(world);
-    world.linstor.nodesList = world.linstor.nodesList.filter(({ name }) => name !== 'w1');
+    world.linstor.unregister('w1');
     world.clock.after(20_000, () => void world.linstor.satellite('w1'));
     assert.deepEqual(await rejoin(), { linstor: 'online' });
     assert.match(world.log, /not registered/);
@@ -187,9 +194,9 @@ describe('LINSTOR after a replacement', () => {
 
     it('restores a satellite that runs without a disk, and waits for no pool', async () => {
       await evacuate();
-      world.linstor.blankDisks.add('w1');
+      world.linstor.blankDisks('w1');
       assert.deepEqual(await rejoinWithoutDisk(), { linstor: 'restored' });
-      assert.deepEqual(asked(), ['evacuate w1', 'restore w1']);
+      assert.deepEqual(asked(), ['evacuate w1', 'restore w1', ...TIE_BREAKERS]);
     });
 
     it('waits for the satellite if the earlier VM had no data disk either', async () => {

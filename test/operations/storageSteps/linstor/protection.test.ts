@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict';
 import { storageCheck } from '../../../../operations/src/checks/storage';
-import { LinstorWorld } from '../../../simulation/world/linstor';
+import type { LinstorWorld } from '../../../simulation/world/linstor';
 import { expectStepError } from '../../support/expectStepError';
 import { change, preflight } from '../../support/preflight';
-import { WORKERS, World } from '../../support/world';
+import { World } from '../../support/world';
 import { contextOf } from '../../checks/context';
 import { NodeSteps } from '../../storage/nodeSteps';
 
-/** With the lab's model, which has tie breakers and passes the contract suite. */
 describe("what protects LINSTOR's data, on three workers", () => {
   let world: World;
   let linstor: LinstorWorld;
@@ -16,13 +15,13 @@ describe("what protects LINSTOR's data, on three workers", () => {
   beforeEach(() => {
     world = new World();
     world.set({ healthTimeout: 30, healthTries: 1 });
-    linstor = new LinstorWorld(world.clock);
-    for (const node of WORKERS) linstor.satelliteUp({ node, address: '', generation: 1, dataBytes: 2 ** 37 });
+    linstor = world.simulated.linstor;
+    linstor.operatorDelay = 5_000;
+    linstor.model.world.syncPerGib = 2_500;
     linstor.seed([
       { name: 'photos', sizeGib: 8, placeCount: 2, nodes: ['w1', 'w2'] },
       { name: 'mail', sizeGib: 1, placeCount: 2, nodes: ['w2', 'w3'] },
     ]);
-    Object.assign(world, { linstor: { ...linstor.client, writes: [] } });
     w1 = new NodeSteps(world);
   });
 

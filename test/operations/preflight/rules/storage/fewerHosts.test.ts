@@ -85,12 +85,12 @@ describe('copies, counted by host', () => {
   it('stay apart in an evacuation, unless the node on the other host is full', async () => {
     inLinstor('w1', 'w2');
     assert.deepEqual(await worse([change(world, 'w1')]), []);
-    world.linstor.free.set('w3', 1024);
+    world.linstor.setFree('w3', 1024);
     assert.match((await worse([change(world, 'w1')])).join(), /^After this run, pvc-1 would lose data if b died/);
   });
 
   it('are named if three of them end on two hosts', async () => {
-    world.linstor.groupsList = [{ name: 'replicated', select_filter: { place_count: 3 } }];
+    world.linstor.placeCount = 3;
     inLinstor('w1', 'w2', 'w3');
     const at = hosts({ w3: 'c' });
     assert.match((await worse([change(world, 'w3')], at, at)).join(), /if a and b died, because .* fewer hosts/);

@@ -15,7 +15,7 @@ describe('preflight of a rollout: what to do about LINSTOR', () => {
     world.linstor.replica('split', 'w3', 1, link('StandAlone'));
     world.linstor.replica('split', 'w2', 1, link('Connecting'));
     world.linstor.replica('cut', 'w3', 1, link('Connecting'));
-    world.linstor.replica('late', 'w3').volumes![0]!.state = { disk_state: 'SyncTarget(5.00%)' };
+    world.linstor.replica('late', 'w3', 1, { disk: 'SyncTarget(5.00%)' });
     world.linstor.replica('bad', 'w3', 1, { flags: ['INACTIVE'] });
     const [split, cut, late, bad, ...others] = await remedies(world);
     assert.match(split ?? '', /^Waiting does not help.*'Replicas disagree \(split brain\)'$/);
@@ -27,7 +27,7 @@ describe('preflight of a rollout: what to do about LINSTOR', () => {
 
   it('gives the replicas of an offline satellite its cure, because they stay faulty', async () => {
     const world = cluster();
-    delete world.linstor.replica('pvc-1', 'w2').state;
+    world.linstor.replica('pvc-1', 'w2');
     world.linstor.find('w2').connection_status = 'OFFLINE';
     const [ofReplica, ofSatellite] = await remedies(world);
     assert.match(ofReplica ?? '', /^Start .* w2,[^]*'A LINSTOR satellite is offline'$/);

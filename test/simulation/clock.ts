@@ -18,6 +18,7 @@ export class VirtualClock implements Clock {
   private count = 0;
   /** A binary heap. */
   private readonly timers: Timer[] = [];
+  protected readonly noWorkLeft: (isSettled: () => boolean) => Promise<void> = noWorkLeft;
 
   now(): number {
     return this.time;
@@ -78,11 +79,6 @@ export class VirtualClock implements Clock {
     }
   }
 
-  /** Nothing in the simulation does real input or output, so all work is done when Node has no promise left to continue. */
-  protected noWorkLeft(_isSettled: () => boolean): Promise<void> {
-    return new Promise((resolve) => process.nextTick(resolve));
-  }
-
   protected hasTimers(): boolean {
     return this.timers.some(({ fire }) => fire);
   }
@@ -131,3 +127,8 @@ function isBefore(left: Timer, right: Timer): boolean {
 
 /** One for all: the stack of each would cost more than everything else here. */
 const STOPPED = new DOMException('aborted', 'AbortError');
+
+/** Nothing in the simulation does real input or output, so all work is done when Node has no promise left to continue. */
+function noWorkLeft(): Promise<void> {
+  return new Promise((resolve) => process.nextTick(resolve));
+}

@@ -151,7 +151,7 @@ describe('drain', () => {
       const { vmId } = world.inputs('w1').node;
       const vm = world.proxmox.vms.get(vmId);
       assert.ok(vm);
-      world.proxmox.vms.set(vmId, { ...vm, uuid: 'another' });
+      vm.uuid = 'another';
       world.proxmox.off.add(vmId);
       await expectStepError(drain(), /it has the UUID another/);
       assert.deepEqual(taints(), ['node.kubernetes.io/unreachable']);

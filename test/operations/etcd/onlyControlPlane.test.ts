@@ -227,7 +227,8 @@ describe('replacing the only control plane', () => {
   });
 
   it('does not count as deleted while its host is offline', async () => {
-    world.proxmox.vms.clear();
+    // Its machine still runs, so the Kubernetes API answers.
+    world.proxmox.vm = () => Promise.resolve(undefined);
     world.proxmox.offline.add('pve1');
     await expectStepError(take('turn'), /VM 8001 .*pve1 is offline/);
   });

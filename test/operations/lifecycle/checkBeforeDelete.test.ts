@@ -20,8 +20,7 @@ describe('gate', () => {
     world.node('w1').spec = { unschedulable: true };
   };
 
-  const vm = (): { vmid: number; name: string; host: string; uuid: string } =>
-    world.proxmox.vms.get(8011) ?? assert.fail();
+  const vm = () => world.proxmox.vms.get(8011) ?? assert.fail();
 
   describe('the last check before the VM is deleted (I5)', () => {
     beforeEach(drained);

@@ -68,6 +68,7 @@ describe('removing the records of a machine that no longer exists', () => {
   it('removes its etcd member by id, even if another member is dead, too', async () => {
     world = new World(['c1', 'c2', 'c3', 'c4', 'c5']);
     run = world.run('run-1');
+    world.kubernetes.remove('/api/v1/nodes/c3');
     const id = deadMember('c1');
     deadMember('c2');
     const removed = forgetOrphan(world.inputs('c1'), { what: 'etcd member', id }, run.ctx, run.deps);

@@ -41,7 +41,7 @@ describe('a broken node in the preflight', () => {
 
   it('does not take a stopped VM with the name of a Ready node for that node', async () => {
     Object.assign(world.proxmox.vms.get(8012)!, { name: 'adopted' });
-    world.proxmox.vms.set(900, { vmid: 900, name: 'w2', host: 'pve1', uuid: '' });
+    world.proxmox.add(900, 'w2');
     world.proxmox.off.add(900);
     assert.deepEqual(await blocking(['w1']), []);
   });

@@ -38,7 +38,7 @@ describe('nodes whose VMs are gone with their host', () => {
 
   it('block a node that still has its VM', async () => {
     secondReplica();
-    home.world.proxmox.vms.set(900, { vmid: 900, name: 'w1', host: 'pve1', uuid: '' });
+    home.world.proxmox.add(900, 'w1');
     home.world.proxmox.off.add(900);
     const findings = await home.findings(['w2']);
     assertBlocks(findings, 'node-unhealthy', 'roll --replace c1 w1');

@@ -281,7 +281,7 @@ describe('preflight of a rollout', () => {
 
   it('accepts an adopted VM with another name', async () => {
     const own = change(world, 'w1');
-    world.proxmox.vms.set(own.vmId, { vmid: own.vmId, name: 'Talos-Worker.01', host: 'pve1', uuid: '' });
+    world.proxmox.add(own.vmId, 'Talos-Worker.01');
     assertBlocks(await preflight(world, [own]), 'vm-id-reused', 'Talos-Worker.01 on pve1');
     assert.deepEqual(blockers(await preflight(world, [{ ...own, vmName: 'Talos-Worker.01' }])), []);
   });
@@ -355,7 +355,7 @@ describe('preflight of a rollout', () => {
       },
       pci: ['gpu0'],
     });
-    world.proxmox.vms.set(wrong.vmId, { vmid: wrong.vmId, name: 'other-vm', host: 'pve1', uuid: '' });
+    world.proxmox.add(wrong.vmId, 'other-vm');
     const found = await preflight(world, [wrong]);
     assertBlocks(found, 'vm-id-reused', `VM ${wrong.vmId}`);
     assertBlocks(found, 'template-missing', 'template 9001');

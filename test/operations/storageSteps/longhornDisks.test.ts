@@ -86,10 +86,9 @@ describe("Longhorn's disks of a replaced node", () => {
   });
 
   it('are recreated on the system disk, even if a dead machine could not say what is on its data disk', async () => {
-    world.machine('w1').reachable = false;
     world.proxmox.off.add(8011);
     await leaves({ keepsDataDisk: true });
-    world.machine('w1').reachable = true;
+    world.proxmox.off.delete(8011);
     machine('machine-2');
     world.clock.after(30_000, longhorn);
     await returns({ keepsDataDisk: true });
@@ -117,10 +116,10 @@ describe("Longhorn's disks of a replaced node", () => {
   it('keep their replicas if a dead machine could not say which of them are on the data disk that it keeps', async () => {
     const disk = { path: '/var/mnt/longhorn', allowScheduling: true };
     world.kubernetes.put(NODE, { ...world.kubernetes.at(NODE), spec: { disks: { default: disk } } });
-    world.machine('w1').reachable = false;
     world.proxmox.off.add(8011);
     await leaves({ keepsDataDisk: true });
-    Object.assign(world.machine('w1'), { reachable: true, userVolumes: ['longhorn'] });
+    world.proxmox.off.delete(8011);
+    world.machine('w1').userVolumes = ['longhorn'];
     machine('machine-2');
     // Longhorn looks at the directory before the disk is mounted there.
     world.clock.after(1_000, longhorn);

@@ -4,7 +4,10 @@ import type { VirtualClock } from './virtualClock';
 
 export type Endings = Record<string, { exitCode: number; message?: string }>;
 
-/** Simulates the Job controller and a kubelet: the pod of a Job appears after a moment, with a status from the test. */
+/**
+ * The Job controller and a kubelet, which the simulation lacks because it runs no probes. The pod of a Job appears after a
+ * moment, with a status from the test.
+ */
 export class FakeJobs {
   /** The status of the pods of the next Jobs. By default, all containers succeed. */
   outcome: (job: Any) => object = (job) => ended(job, {});

@@ -35,7 +35,7 @@ export class TestLinstor extends LinstorCluster implements Linstor {
   pools: Linstor['pools'] = () => this.ask(() => this.client.pools());
   groups: Linstor['groups'] = () => this.ask(() => this.client.groups());
   definitions: Linstor['definitions'] = () => this.ask(() => this.client.definitions());
-  snapshots: Linstor['snapshots'] = () => this.ask(() => this.stored.list);
+  snapshots: Linstor['snapshots'] = () => this.ask(() => structuredClone(this.stored.list));
   restVersion: Linstor['restVersion'] = () => this.ask(() => this.rest);
   controllerProperties: Linstor['controllerProperties'] = () => this.ask(() => this.client.controllerProperties());
   resources: Linstor['resources'] = async () =>
@@ -85,7 +85,7 @@ export class TestLinstor extends LinstorCluster implements Linstor {
     if (write !== undefined) this.writes.push(write);
     // A test may have changed the model.
     this.simulated.update();
-    return structuredClone(await answer());
+    return answer();
   }
 }
 

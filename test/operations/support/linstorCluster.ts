@@ -35,7 +35,7 @@ export class LinstorCluster {
   constructor(readonly simulated: LinstorWorld) {
     this.model = simulated.model;
     this.model.world.syncPerGib = 1_000;
-    // Otherwise a test could not tell who has removed a flag.
+    // Otherwise a test could not know who has removed a flag.
     simulated.operatorDelay = Infinity;
     createGroup(this.model, { name: 'replicated', select_filter: { place_count: 2, storage_pool: POOL } });
     this.properties['NetCom/SslConnector/KeyPasswd'] = 'secret';

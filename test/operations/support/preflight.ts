@@ -38,7 +38,7 @@ export function cluster(): World {
       },
     });
   }
-  world.proxmox.vms.set(9000, { vmid: 9000, name: 'talos-1-13-0-standard-pve1', host: 'pve1', uuid: '' });
+  world.proxmox.add(9000, 'talos-1-13-0-standard-pve1');
   const storage = { host: 'pve1', kind: 'rbd', shared: true, available: true, content: ['images'], free: 2 ** 40 };
   world.proxmox.datacenter = { ...world.proxmox.datacenter, storages: [{ name: 'ceph', ...storage }] };
   return world;

@@ -1,6 +1,8 @@
 import { type Memberships, type VmMemberships } from '../../../operations/src/clients/proxmox/memberships';
 import { type Proxmox, type ProxmoxVm } from '../../../operations/src/clients/proxmox/client';
 import { type ProxmoxSite } from '../../../operations/src/clients/proxmox/inventory';
+import type { Machines } from '../../simulation/world/machines';
+import type { Vm } from '../../simulation/world/vm';
 
 /** HA, replication, pool and access settings of VMs. */
 export class FakeMemberships implements VmMemberships {
@@ -48,12 +50,16 @@ export class FakeMemberships implements VmMemberships {
   }
 }
 
-export class FakeProxmox implements Proxmox {
+/** Shows the simulation's VMs. Everything else is an answer that a test has set. */
+export class TestProxmox implements Proxmox {
   readonly memberships = new FakeMemberships();
-  readonly vms = new Map<number, ProxmoxVm>();
+  readonly vms: Map<number, Vm & Pick<ProxmoxVm, 'config'>>;
   readonly offline = new Set<string>();
-  /** Stopped VMs. */
-  readonly off = new Set<number>();
+  /** `add` cuts the power of a VM, and `delete` starts it. */
+  readonly off = {
+    add: (vmId: number): void => this.machines.stop(this.vms.get(vmId)!),
+    delete: (vmId: number): void => this.machines.start(this.vms.get(vmId)!),
+  };
   /** Requests that change VMs, and the answers to reads, by the end of their path. By default, w1-data has the disk of w1. */
   readonly writes: string[] = [];
   readonly answers = new Map<string, unknown>([
@@ -74,12 +80,23 @@ export class FakeProxmox implements Proxmox {
     untilUnlocked: () => Promise.resolve(),
   };
 
+  constructor(private readonly machines: Machines) {
+    this.vms = machines.vms;
+  }
+
+  /** Adds a running VM that is no node, in place of one that has its id. */
+  add(vmId: number, name: string): void {
+    const release = { talos: '', kubernetes: '', schematic: '' };
+    this.machines.clone({ vmId, name, host: 'pve1', address: '', release }).running = true;
+  }
+
   async isOff(vmid: number): Promise<boolean> {
-    return Promise.resolve(this.off.has(vmid));
+    return Promise.resolve(this.vms.get(vmid)?.running === false);
   }
 
   async vm(vmid: number): Promise<ProxmoxVm | undefined> {
-    return Promise.resolve(this.vms.get(vmid));
+    const vm = this.vms.get(vmid);
+    return vm && { vmid, name: vm.name, host: vm.host, uuid: vm.uuid, ...(vm.config && { config: vm.config }) };
   }
 
   /** Hosts, storages and mappings. The guests are in `vms`. */
@@ -93,12 +110,12 @@ export class FakeProxmox implements Proxmox {
   };
 
   async site(): Promise<ProxmoxSite> {
-    const guests = [...this.vms.values()].map(({ vmid, name, host }) => ({
-      vmid,
+    const guests = [...this.vms.values()].map(({ vmId, name, host, running }) => ({
+      vmid: vmId,
       name,
       host,
       template: name.startsWith('talos-'),
-      running: !this.off.has(vmid),
+      running,
       memory: 16 * 2 ** 30,
       disk: 100 * 2 ** 30,
     }));

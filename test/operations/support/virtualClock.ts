@@ -17,12 +17,12 @@ export class VirtualClock extends SimulatedClock {
     await this.run(this.delay(ms));
   }
 
-  protected override async noWorkLeft(isSettled: () => boolean): Promise<void> {
+  protected override readonly noWorkLeft = async (isSettled: () => boolean): Promise<void> => {
     for (let turn = 0, quiet = 0; turn < 20_000 && quiet < 4 && !isSettled(); turn++) {
       await new Promise((resolve) => setImmediate(resolve));
       quiet = this.hasTimers() ? quiet + 1 : 0;
       // On a busy machine, a file may take any number of turns.
       if (process.getActiveResourcesInfo().some((kind) => FILE_REQUEST.test(kind))) [turn, quiet] = [0, 0];
     }
-  }
+  };
 }

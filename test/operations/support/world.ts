@@ -9,7 +9,7 @@ import { continueStep } from '../../../operations/src/lifecycle/steps';
 import { TestKubernetes } from './kubernetes';
 import { TestLinstor } from './linstor';
 import { Machine } from './machine';
-import { FakeProxmox } from './proxmox';
+import { TestProxmox } from './proxmox';
 import { Simulated } from './simulated';
 import { STATIC_PODS, talosOf } from './talos';
 
@@ -30,7 +30,7 @@ export class World {
   readonly kubernetes = new TestKubernetes(this.simulated);
   readonly linstor = new TestLinstor(this.simulated);
   readonly talos = talosOf(this.simulated);
-  readonly proxmox = new FakeProxmox();
+  readonly proxmox = new TestProxmox(this.simulated.machines);
   readonly lines: string[] = [];
   /** Holders of the lease that are gone (true) or alive (false). All others are on another machine. */
   readonly proofs = new Map<string, boolean>();
@@ -208,7 +208,6 @@ export class World {
     simulated.addNode({ ...node, hardware: {} } as never, RELEASE);
     this.kubernetes.remove(`/api/v1/namespaces/kube-system/pods/kube-apiserver-${name}`);
     this.talos.machines.push(new Machine(simulated.machines.of(name)!, simulated.machines));
-    this.proxmox.vms.set(node.vmId, { vmid: node.vmId, name, host: node.host, uuid: node.uuid });
   }
 
   private processes(id: string): Processes {

@@ -108,7 +108,7 @@ describe('a node whose data disk outlives its VM', () => {
 
   it('does not attach its disk to a foreign VM that has its id', async () => {
     await w1.leave('turn', 'drain', 'evacuation', 'gate');
-    world.proxmox.vms.set(8011, { vmid: 8011, name: 'accounting', host: 'pve1', uuid: '' });
+    world.proxmox.add(8011, 'accounting');
     const before = [...world.proxmox.writes];
     await expectStepError(w1.join('drain'), /VM 8011 .*accounting/);
     assert.deepEqual(world.proxmox.writes, before);

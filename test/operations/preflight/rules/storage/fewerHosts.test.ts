@@ -99,7 +99,7 @@ describe('copies, counted by host', () => {
   it('keep a node out of a batch if the other one needs it as its target', async () => {
     inLinstor('w1', 'w2');
     moveToSecondHost(world, ['w2', 'w4']);
-    const vmIds = Object.fromEntries([...world.proxmox.vms.values()].map(({ name, vmid }) => [name, vmid]));
+    const vmIds = Object.fromEntries([...world.proxmox.vms.values()].map(({ name, vmId }) => [name, vmId]));
     const conflict = async (...nodes: string[]) => {
       const changes = nodes.map((node) => change(world, node));
       return hostConflict(changes, await snapshot(), { changes, vmIds, prepare: [], settings: DEFAULT_SETTINGS });

@@ -7,15 +7,18 @@ interface Timer {
   fire: (() => void) | undefined;
 }
 
+export const START = Date.UTC(2026, 10, 21, 12);
+
 /** The simulation waits for something that never happens, or takes longer than any real run. */
 export class Stuck extends Error {}
 
 /** Virtual time: it jumps to the next timer when no other work is left. */
 export class VirtualClock implements Clock {
-  private time = Date.UTC(2026, 10, 21, 12);
+  private time = START;
   private count = 0;
   /** A binary heap. */
   private readonly timers: Timer[] = [];
+  protected readonly noWorkLeft: (isSettled: () => boolean) => Promise<void> = noWorkLeft;
 
   now(): number {
     return this.time;
@@ -64,8 +67,9 @@ export class VirtualClock implements Clock {
     let settled = false;
     const mark = (): void => void (settled = true);
     promise.then(mark, mark);
+    const isSettled = (): boolean => settled;
     for (;;) {
-      await noWorkLeft();
+      await this.noWorkLeft(isSettled);
       if (settled) return promise;
       const next = this.pop();
       if (!next) throw new Stuck('it waits for something that never happens');
@@ -73,6 +77,10 @@ export class VirtualClock implements Clock {
       this.time = Math.max(this.time, next.at);
       next.fire?.();
     }
+  }
+
+  protected hasTimers(): boolean {
+    return this.timers.some(({ fire }) => fire);
   }
 
   private push(timer: Timer): void {

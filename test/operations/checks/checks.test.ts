@@ -47,7 +47,7 @@ describe('health checks', () => {
     });
 
     it('fail if a control plane has no healthy etcd voter', async () => {
-      delete world.machine('c3').member;
+      world.machine('c3').loseMember();
       assert.match(await look('nodes'), /^fail: 10\.0\.0\.3: .*not running; 2 members for 3 control planes$/);
       Object.assign(world.machine('c2').member ?? {}, { learner: true });
       assert.match(await look('nodes'), /etcd member c2 is still a learner/);
@@ -116,7 +116,10 @@ describe('health checks', () => {
       world.linstor.replica('pvc-1', 'w1', 1, { flags: ['INACTIVE'] });
       world.linstor.replica('pvc-1', 'w2');
       world.linstor.find('w2').connection_status = 'OFFLINE';
-      assert.match(await look('storage'), /^fail: pvc-1 on w1: INACTIVE; satellite w2: OFFLINE .*docs\/outages\.md/);
+      assert.match(
+        await look('storage'),
+        /^fail: pvc-1 on w1: INACTIVE, unknown[^;]*; pvc-1 on w2: unknown[^;]*; satellite w2: OFFLINE .*docs\/outages\.md/,
+      );
     });
 
     it('fails if Ceph is not HEALTH_OK, with the reasons', async () => {

@@ -21,8 +21,7 @@ describe('removing a node for good', () => {
   const vmGone = (vmid: number, node: string): void => {
     world.proxmox.vms.delete(vmid);
     world.machine(node).reachable = false;
-    const satellite = world.linstor.nodesList.find(({ name }) => name === node);
-    if (satellite) satellite.connection_status = 'OFFLINE';
+    if (node.startsWith('w')) world.linstor.find(node).connection_status = 'OFFLINE';
   };
 
   it('removes it from Kubernetes and LINSTOR, and releases the lease', async () => {
@@ -42,9 +41,7 @@ describe('removing a node for good', () => {
   });
 
   it('removes a stale etcd member', async () => {
-    const { id, hostname, peerUrls } = world.machine('c1').member ?? assert.fail();
-    world.talos.dead.push({ id, hostname, peerUrls, learner: false });
-    delete world.machine('c1').member;
+    world.machine('c1').crashEtcd();
     vmGone(8001, 'c1');
     await forget('c1');
     assert.deepEqual(world.talos.writes, ['remove a1']);

@@ -17,7 +17,7 @@ const edit = ({ kubernetes }: World, more: object): unknown =>
 const OUR_MARK = { metadata: { annotations: { 'prox-ops.io/cordoned-by': 'run-0' } } };
 
 function unlist({ linstor, kubernetes }: World): void {
-  linstor.find('w1').name = 'other';
+  linstor.unregister('w1');
   kubernetes.put('/apis/piraeus.io/v1/linstorsatellites/w1', {});
 }
 
@@ -60,7 +60,7 @@ describe('the plan and the first step of a node', () => {
 
   it('block the replacement of the only control plane in a CI job, but not its upgrade in place', async () => {
     const home = new LivedIn();
-    for (const name of ['c2', 'c3']) home.world.talos.machines.delete(addressOf(name));
+    for (const name of ['c2', 'c3']) home.world.machine(name).remove();
     const { session, settings } = await home.context();
     const only = [addressOf('c1')];
     const snapshot = await takeClusterSnapshot(new ClusterView(session, only), settings, 0);

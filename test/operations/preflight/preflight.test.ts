@@ -151,7 +151,6 @@ describe('preflight of a rollout', () => {
   it('does not block a dead node for its own replicas, if they return with its data disk', async () => {
     world.linstor.replica('pvc-1', 'w1');
     world.linstor.replica('pvc-1', 'w2');
-    delete world.linstor.list[0]?.state;
     world.linstor.find('w1').connection_status = 'OFFLINE';
     const kept = change(world, 'w1', KEEPS_DISK);
     assert.deepEqual(blockers(await preflight(world, [kept])), []);
@@ -194,7 +193,7 @@ describe('preflight of a rollout', () => {
   });
 
   it('warns that the Kubernetes API stops while the only control plane is away, and blocks its removal', async () => {
-    for (const name of ['c2', 'c3']) world.talos.machines.delete(addressOf(name));
+    for (const name of ['c2', 'c3']) world.machine(name).remove();
     const findings = async (how: Parameters<typeof change>[2]) =>
       (await preflight(world, [change(world, 'c1', how)]))
         .filter(({ node }) => node === 'c1')
@@ -214,7 +213,7 @@ describe('preflight of a rollout', () => {
   it('ignores control planes that are added by this rollout', async () => {
     for (const name of ['c2', 'c3']) {
       world.kubernetes.remove(`/api/v1/nodes/${name}`);
-      world.talos.machines.delete(addressOf(name));
+      world.machine(name).remove();
       world.proxmox.vms.delete(world.inputs(name).node.vmId);
     }
     const added = ['c2', 'c3'].map((name) => change(world, name, { action: 'add' }));
@@ -245,13 +244,12 @@ describe('preflight of a rollout', () => {
   });
 
   it('blocks the last copy of a volume in an unguarded pool if LINSTOR cannot move it', async () => {
-    const photos = world.linstor.replica('photos', 'w1', 1, { layer_object: { type: 'STORAGE' }, state: {} });
-    Object.assign(photos.volumes?.[0] ?? {}, { storage_pool_name: 'second' });
+    world.linstor.replica('photos', 'w1', 1, { drbd: false, pool: 'second' });
     assertBlocks(await plan('w1'), 'linstor-no-target', 'resource photos', 'not replicated by DRBD');
   });
 
   it('reports LINSTOR snapshots that only the replaced node has', async () => {
-    world.linstor.snapshotsList = [{ name: 'daily', resource_name: 'db', snapshots: [{ node_name: 'w1' }] }];
+    world.linstor.stored.list = [{ name: 'daily', resource_name: 'db', snapshots: [{ node_name: 'w1' }] }];
     world.linstor.replica('db', 'w1', 1);
     assertBlocks(await plan('w1'), 'linstor-snapshot-at-risk', 'db/daily');
     world.linstor.rest = '1.26.0';
@@ -260,7 +258,7 @@ describe('preflight of a rollout', () => {
 
   it('asks beforehand about a LINSTOR snapshot whose other copy the same run deletes', async () => {
     const snapshots = [{ node_name: 'w1' }, { node_name: 'w2' }];
-    world.linstor.snapshotsList = [{ name: 'daily', resource_name: 'db', snapshots }];
+    world.linstor.stored.list = [{ name: 'daily', resource_name: 'db', snapshots }];
     for (const { node_name: node } of snapshots) world.linstor.replica('db', node, 1);
     assert.ok((await plan('w2')).every(({ code }) => code !== 'linstor-snapshot-at-risk'));
     assertBlocks(await plan('w1', 'w2'), 'linstor-snapshot-at-risk', 'w2', 'db/daily');
@@ -275,14 +273,15 @@ describe('preflight of a rollout', () => {
     world.linstor.find('w1').flags = ['EVACUATE'];
     const found = await plan('w1');
     assertBlocks(found, 'linstor-satellite-flagged', 'node w1', 'EVACUATE');
-    assertBlocks(found, 'linstor-no-target', 'resource big', '500.0 GiB');
+    // With the metadata of DRBD.
+    assertBlocks(found, 'linstor-no-target', 'resource big', '500.1 GiB');
     world.linstor.down = true;
     assertBlocks(await plan('w1'), 'unreachable', "LINSTOR's controller");
   });
 
   it('accepts an adopted VM with another name', async () => {
     const own = change(world, 'w1');
-    world.proxmox.vms.set(own.vmId, { vmid: own.vmId, name: 'Talos-Worker.01', host: 'pve1', uuid: '' });
+    world.proxmox.add(own.vmId, 'Talos-Worker.01');
     assertBlocks(await preflight(world, [own]), 'vm-id-reused', 'Talos-Worker.01 on pve1');
     assert.deepEqual(blockers(await preflight(world, [{ ...own, vmName: 'Talos-Worker.01' }])), []);
   });
@@ -333,7 +332,7 @@ describe('preflight of a rollout', () => {
     const out = ['w1', 'w2'];
     for (const name of out) {
       world.ready(name, false);
-      delete world.linstor.replica(`pvc-${name}`, name).state;
+      world.linstor.replica(`pvc-${name}`, name);
       world.linstor.find(name).connection_status = 'OFFLINE';
       world.proxmox.vms.delete(change(world, name).vmId);
     }
@@ -356,7 +355,7 @@ describe('preflight of a rollout', () => {
       },
       pci: ['gpu0'],
     });
-    world.proxmox.vms.set(wrong.vmId, { vmid: wrong.vmId, name: 'other-vm', host: 'pve1', uuid: '' });
+    world.proxmox.add(wrong.vmId, 'other-vm');
     const found = await preflight(world, [wrong]);
     assertBlocks(found, 'vm-id-reused', `VM ${wrong.vmId}`);
     assertBlocks(found, 'template-missing', 'template 9001');

@@ -46,7 +46,7 @@ describe("Longhorn's disks of a replaced node", () => {
   /** What Longhorn does every 30 seconds: its webhook accepts no removal of a disk that is in use. */
   function longhorn(): void {
     const { spec, status, ...node } = world.kubernetes.at(NODE);
-    const replicas = [...world.kubernetes.objects.keys()].filter((path) => path.startsWith(`${API}/replicas/`));
+    const replicas = world.kubernetes.paths().filter((path) => path.startsWith(`${API}/replicas/`));
     const before = status.diskStatus as Record<string, { diskUUID: string }>;
     const diskStatus = Object.fromEntries(
       Object.keys(spec.disks as object).map((name) => {
@@ -68,7 +68,7 @@ describe("Longhorn's disks of a replaced node", () => {
     const disk = { path: '/var/lib/longhorn', allowScheduling: true, storageReserved: 5, tags: ['ssd'] };
     assert.deepEqual(disks(), { 'default-new': disk });
     assert.deepEqual(
-      [...world.kubernetes.objects.keys()].filter((path) => path.includes('/replicas/')),
+      world.kubernetes.paths().filter((path) => path.includes('/replicas/')),
       [`${API}/replicas/pvc-1-r-w2`],
     );
     assert.match(world.log, /new disk in \/var\/lib\/longhorn/);
@@ -86,10 +86,9 @@ describe("Longhorn's disks of a replaced node", () => {
   });
 
   it('are recreated on the system disk, even if a dead machine could not say what is on its data disk', async () => {
-    world.machine('w1').reachable = false;
     world.proxmox.off.add(8011);
     await leaves({ keepsDataDisk: true });
-    world.machine('w1').reachable = true;
+    world.proxmox.off.delete(8011);
     machine('machine-2');
     world.clock.after(30_000, longhorn);
     await returns({ keepsDataDisk: true });
@@ -117,10 +116,10 @@ describe("Longhorn's disks of a replaced node", () => {
   it('keep their replicas if a dead machine could not say which of them are on the data disk that it keeps', async () => {
     const disk = { path: '/var/mnt/longhorn', allowScheduling: true };
     world.kubernetes.put(NODE, { ...world.kubernetes.at(NODE), spec: { disks: { default: disk } } });
-    world.machine('w1').reachable = false;
     world.proxmox.off.add(8011);
     await leaves({ keepsDataDisk: true });
-    Object.assign(world.machine('w1'), { reachable: true, userVolumes: ['longhorn'] });
+    world.proxmox.off.delete(8011);
+    world.machine('w1').userVolumes = ['longhorn'];
     machine('machine-2');
     // Longhorn looks at the directory before the disk is mounted there.
     world.clock.after(1_000, longhorn);

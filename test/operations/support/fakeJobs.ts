@@ -1,12 +1,13 @@
-import type { FakeKubernetes } from './fakeKubernetes';
+import type { Any } from '../../simulation/world/apiServer';
+import type { TestKubernetes } from './kubernetes';
 import type { VirtualClock } from './virtualClock';
-
-/* eslint-disable @typescript-eslint/no-explicit-any -- Kubernetes objects of any kind */
-type Any = any;
 
 export type Endings = Record<string, { exitCode: number; message?: string }>;
 
-/** Simulates the Job controller and a kubelet: the pod of a Job appears after a moment, with a status from the test. */
+/**
+ * The Job controller and a kubelet, which the simulation lacks because it runs no probes. The pod of a Job appears after a
+ * moment, with a status from the test.
+ */
 export class FakeJobs {
   /** The status of the pods of the next Jobs. By default, all containers succeed. */
   outcome: (job: Any) => object = (job) => ended(job, {});
@@ -16,7 +17,7 @@ export class FakeJobs {
   refused: string | undefined;
 
   constructor(
-    private readonly kubernetes: FakeKubernetes,
+    private readonly kubernetes: TestKubernetes,
     private readonly clock: VirtualClock,
   ) {
     kubernetes.onCreate = (path, object) => {

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { chunk } from 'es-toolkit/array/chunk';
 import { DEMO_RELEASE } from '../../lab/inventory/project';
 import { FASTEST, REALISTIC, type Durations } from '../../lab/world/durations';
 import { release, setHostStorage, setKey, talosVersions } from '../support/engine-cluster';
@@ -21,6 +23,9 @@ const PATCH_RELEASE = 'v1.13.10';
 const STORAGE = 'local-lvm';
 const GOAL = 1.15;
 const LOGS = join(REPOSITORY, '.prox-ops/bench');
+
+/** Milliseconds between the starts of the rollouts, so that their previews do not share the cores. */
+const HEAD_START = 60_000;
 
 /** The longer one comes first. */
 const PARTS: Record<string, Strategy> = { replaced: 'replace', 'in-place': 'in-place' };
@@ -51,11 +56,12 @@ export async function rollout(asked: string[]): Promise<string> {
   process.setMaxListeners(0);
   try {
     for (let index = 0; index < 2 * parts.length; index++) clusters.push(await startCluster(FIRST_BASE + index));
-    let built: Promise<unknown> = Promise.resolve();
+    const pairs = chunk(clusters, 2) as [Cluster, Cluster][];
+    // All labs answer from this process. On a busy machine, four builds at once make its answers too late.
+    for (const pair of pairs) await Promise.all(pair.map(build));
     const reports = parts.map(async ([name, strategy], index) => {
-      const pair = clusters.slice(2 * index, 2 * index + 2) as [Cluster, Cluster];
-      // All labs answer from this process. On a busy machine, four builds at once make its answers too late.
-      await (built = built.then(() => Promise.all(pair.map(build))));
+      const pair = pairs[index]!;
+      await sleep(index * HEAD_START);
       const [own, plain] = await Promise.all([withProxOps(pair[0], strategy), withScript(pair[1], strategy)]);
       return report(name, own, plain);
     });

@@ -1,5 +1,7 @@
 import { outwaitVmLock } from '@prox-ops/operations/clients/proxmox/locks';
 import { hasRoomForCopy, makeCopy } from '@prox-ops/operations/vm/diskCopy';
+import { isUnreachable } from '@prox-ops/operations/cluster/unreachableNodes';
+import { valueOf } from '@prox-ops/operations/runtime/read';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { planCluster, type NodePlan } from '../../../config/plan';
 import { nextVmOf } from '../../../config/machines/vmHardware';
@@ -84,7 +86,10 @@ export function copyableNodes(config: StackConfig, snapshot: RolloutContext['sna
   // An adopted template may have further disks, which would stay linked.
   const adopted = planCluster(config).templates.flatMap(({ key, found }) => (found ? key : []));
   const nodes = nodesOn(['rbd', 'zfspool'], config, snapshot);
-  return nodes.filter(({ template }) => !adopted.includes(template)).map(({ name }) => name);
+  // The pods of a dead node would wait for the copy.
+  const dead = ('unbuilt' in snapshot ? [] : (valueOf(snapshot.kubernetes)?.nodes ?? [])).filter(isUnreachable);
+  const names = nodes.filter(({ template }) => !adopted.includes(template)).map(({ name }) => name);
+  return names.filter((name) => !dead.some(({ metadata }) => metadata.name === name));
 }
 
 /** The nodes that share a storage of these kinds with their template. */

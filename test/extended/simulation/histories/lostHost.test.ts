@@ -77,4 +77,14 @@ describe('a node that is down for a reason that Proxmox shows', () => {
     assert.equal((await site.run(['roll', '--replace', 'c2'])).exitCode, 0);
     assert.doesNotMatch(story.join('\n'), /while it still serves/);
   });
+
+  it('gets none either if its VM is off, because its pods would wait for it', async () => {
+    const story: string[] = [];
+    const site = await ProxmoxHistory.start({ system: 'ceph', data: 'ceph' }, story);
+    await site.shell(['qm', 'stop', '102'], undefined);
+    const { clock } = site.site.world;
+    await clock.run(clock.delay(120_000), 240_000);
+    assert.equal((await site.run(['roll', '--replace', 'c2'])).exitCode, 0);
+    assert.doesNotMatch(story.join('\n'), /while it still serves/);
+  });
 });

@@ -18,6 +18,7 @@ interface Product {
   'build/driver/cli/commands/planOptions': typeof import('../../driver/cli/commands/planOptions');
   'build/driver/cli/commands/restoreDisk': typeof import('../../driver/cli/commands/restoreDisk');
   'build/driver/plan/drift/actions': typeof import('../../driver/plan/drift/actions');
+  'build/driver/plan/drift/compareNow': typeof import('../../driver/plan/drift/compareNow');
   'build/driver/engine/view': typeof import('../../driver/engine/view');
   'build/driver/engine/state/state': typeof import('../../driver/engine/state/state');
   'build/driver/cli/commands/status': typeof import('../../driver/cli/commands/status');

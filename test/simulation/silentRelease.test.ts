@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
+import { product } from './product';
 import { Scenario } from './scenario';
 
+const { causesOfUnfinished } = product('build/driver/plan/drift/compareNow');
+
 describe('a release with which a machine does not answer', () => {
-  async function upgraded(oneControlPlane?: true): Promise<Scenario> {
+  async function withBrokenRelease(oneControlPlane?: true): Promise<Scenario> {
     const site = await Scenario.start({
       nodes: ['c1'],
       method: 'upgrade',
@@ -13,9 +16,33 @@ describe('a release with which a machine does not answer', () => {
     const boot = machines.boot.bind(machines);
     machines.spoil = () => undefined;
     machines.boot = (vm) => ((vm.broken = vm.release.talos === 'v1.12.5' ? 'boot' : undefined), boot(vm));
+    return site;
+  }
+
+  async function upgraded(oneControlPlane?: true): Promise<Scenario> {
+    const site = await withBrokenRelease(oneControlPlane);
     await site.expect(4, site.roll());
     return site;
   }
+
+  for (const oneControlPlane of [undefined, true] as const)
+    it(`is not suspected while ${oneControlPlane ? 'the only' : 'a'} control plane may still boot`, async () => {
+      const site = await withBrokenRelease(oneControlPlane);
+      const { clock } = site.world;
+      site.onEvent = (event, process) => {
+        if (event.type === 'progress' && /its Talos API does not answer/.test(event.message))
+          site.kill(process, 'both');
+      };
+      await site.expect('killed', site.roll());
+      const isSuspectedAfter = async (seconds: number) => {
+        await clock.run(clock.delay(seconds * 1000), 3_600_000);
+        const { result } = site.run('laptop', 'status', async ({ stack }) =>
+          (await causesOfUnfinished(stack)).map(({ cause }) => cause.kind).join(),
+        );
+        return /release does not boot/.test(String(await clock.run(result, 3_600_000)));
+      };
+      assert.deepEqual([await isSuspectedAfter(90), await isSuspectedAfter(300)], [false, true]);
+    });
 
   it('ends its run with the advice to roll back, which the next run repeats', async () => {
     const site = await upgraded();

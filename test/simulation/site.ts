@@ -390,7 +390,8 @@ export class SimulatedSite implements Site {
     let plans = 0;
     const events: LoggedEvent[] = [];
     const shown = this.world.truth.watchRun(process, process.step);
-    const emit = (event: LoggedEvent): void => {
+    const emit = (untimed: LoggedEvent): void => {
+      const event = { ...untimed, at: new Date(this.world.clock.now()).toISOString() };
       if (process.alive) shown.onEvent(event);
       if (event.type === 'preflight' && plans++ === 0) this.wasReady = event.blockers.length === 0;
       this.events.push(event);

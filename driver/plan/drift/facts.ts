@@ -39,6 +39,8 @@ export async function readClusterFacts(
       'value' in read.kubernetes ? installationsInLease(stack, read.lease) : installationsIn(await readEvents());
     // These are getting a new VM.
     for (const name of halfReplaced) found.delete(name);
+    for (const name of found.keys())
+      if (mayStillBoot(await readEvents(), name, clusterPorts(stack).clock.now())) found.delete(name);
     return found;
   };
   const settings = settingsOfSteps(stack, config);
@@ -121,6 +123,18 @@ function installationsInLease(stack: ReadableStack, lease: Lists['lease']): Map<
   if (!isOwn && isActive(stack, lease)) return new Map();
   const begun = (lease?.inProgress ?? []).filter(({ installBoot }) => installBoot);
   return new Map(begun.map(({ node, defaultEntry: entry }) => [node, entry && 'talos' in entry ? entry.talos : '']));
+}
+
+/** Milliseconds for which a machine may be silent after its installation without being suspected. */
+const BOOTS_WITHIN = 5 * 60_000;
+
+/** Whether a run still waits for the machine, or was killed a moment ago while it did. @param events oldest first. */
+function mayStillBoot(events: readonly LoggedEvent[], name: string, now: number): boolean {
+  const steps = events.filter((event) => 'node' in event && event.node === name && event.type !== 'progress');
+  const last = steps.at(-1);
+  if (last?.type !== 'phase.started' || last.phase !== 'change') return false;
+  const heard = events.findLast((event) => 'node' in event && event.node === name) ?? last;
+  return now - Date.parse(heard.at) < BOOTS_WITHIN;
 }
 
 /** These outcomes leave a change unfinished. */

@@ -25,24 +25,37 @@ describe('a release with which a machine does not answer', () => {
     return site;
   }
 
+  async function killedWhileBooting(oneControlPlane?: true): Promise<Scenario> {
+    const site = await withBrokenRelease(oneControlPlane);
+    site.onEvent = (event, process) => {
+      if (event.type === 'progress' && /its Talos API does not answer/.test(event.message)) site.kill(process, 'both');
+    };
+    await site.expect('killed', site.roll());
+    return site;
+  }
+
+  async function causesAfter(site: Scenario, seconds: number): Promise<string> {
+    const { clock } = site.world;
+    await clock.run(clock.delay(seconds * 1000), 3_600_000);
+    const { result } = site.run('laptop', 'status', async ({ stack }) =>
+      (await causesOfUnfinished(stack)).map(({ cause }) => cause.kind).join(),
+    );
+    return String(await clock.run(result, 3_600_000));
+  }
+
   for (const oneControlPlane of [undefined, true] as const)
     it(`is not suspected while ${oneControlPlane ? 'the only' : 'a'} control plane may still boot`, async () => {
-      const site = await withBrokenRelease(oneControlPlane);
-      const { clock } = site.world;
-      site.onEvent = (event, process) => {
-        if (event.type === 'progress' && /its Talos API does not answer/.test(event.message))
-          site.kill(process, 'both');
-      };
-      await site.expect('killed', site.roll());
-      const isSuspectedAfter = async (seconds: number) => {
-        await clock.run(clock.delay(seconds * 1000), 3_600_000);
-        const { result } = site.run('laptop', 'status', async ({ stack }) =>
-          (await causesOfUnfinished(stack)).map(({ cause }) => cause.kind).join(),
-        );
-        return /release does not boot/.test(String(await clock.run(result, 3_600_000)));
-      };
-      assert.deepEqual([await isSuspectedAfter(90), await isSuspectedAfter(300)], [false, true]);
+      const site = await killedWhileBooting(oneControlPlane);
+      assert.doesNotMatch(await causesAfter(site, 90), /release does not boot/);
+      assert.match(await causesAfter(site, 300), /release does not boot/);
     });
+
+  it('is reported at once if the machine returns with its previous release', async () => {
+    const site = await killedWhileBooting();
+    const { machines } = site.world;
+    for (const vm of machines.vms.values()) if (vm.broken) machines.revert(vm);
+    assert.match(await causesAfter(site, 180), /release reverted/);
+  });
 
   it('ends its run with the advice to roll back, which the next run repeats', async () => {
     const site = await upgraded();

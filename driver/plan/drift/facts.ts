@@ -1,5 +1,5 @@
 import type { DiagnosisFacts, Lists, Member } from '@prox-ops/operations/diagnosis/facts';
-import { readFacts } from '@prox-ops/operations/diagnosis/readFacts';
+import { type ClusterInState, readFacts } from '@prox-ops/operations/diagnosis/readFacts';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { once } from 'es-toolkit/function/once';
 import { type NodePlan, planCluster } from '../../../config/plan';
@@ -34,14 +34,15 @@ export async function readClusterFacts(
     ...member,
     hasFailedBothReleases: halfReplaced.includes(member.name) && hasFailedBothReleases(events, member.name),
   }));
-  const installations = async (read: Lists): Promise<Map<string, string>> => {
+  const installations: ClusterInState['installations'] = async (read) => {
     const found =
       'value' in read.kubernetes ? installationsInLease(stack, read.lease) : installationsIn(await readEvents());
     // These are getting a new VM.
     for (const name of halfReplaced) found.delete(name);
-    for (const name of found.keys())
-      if (mayStillBoot(await readEvents(), name, clusterPorts(stack).clock.now())) found.delete(name);
-    return found;
+    const [logged, now] = [found.size > 0 ? await readEvents() : [], clusterPorts(stack).clock.now()];
+    return new Map(
+      [...found].map(([name, installed]) => [name, { installed, mayStillBoot: mayStillBoot(logged, name, now) }]),
+    );
   };
   const settings = settingsOfSteps(stack, config);
   const names = [...members.map(({ name }) => name), ...Object.keys(config.nodes)];

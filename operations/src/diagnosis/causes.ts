@@ -226,11 +226,11 @@ function vmOutage({ member, vm, etcd, obstacles = [] }: NodeFacts, facts: Diagno
 
 /** A node that a run has out of service need not work. But that run may be why it does not. */
 function inNode(node: NodeFacts, facts: DiagnosisFacts): NodeKind[] {
-  const { member, machine, installed, condition } = node;
+  const { member, machine, installed, mayStillBoot, condition } = node;
   if (hasOtherAddress(node)) return ['other address'];
   if (isOutside(condition)) return [condition.kind];
   if (awaitsControlPlane(facts, node)) return [];
-  if (installed !== undefined && machine?.machine === 'silent' && !isReady(facts, member))
+  if (installed !== undefined && !mayStillBoot && machine?.machine === 'silent' && !isReady(facts, member))
     return ['release does not boot'];
   if (!member.isOut || (member.hasFailedBothReleases && machine?.machine === 'silent')) return inMachine(node, facts);
   if (!installed || !isReady(facts, member)) return [];

@@ -77,6 +77,8 @@ export interface NodeFacts {
   apiServer?: string | undefined;
   /** The Talos release that an upgrade has installed and not finished. Empty: its version is not known. */
   installed?: string | undefined;
+  /** That was minutes ago, and no run has given up on the machine. So its silence proves nothing. */
+  mayStillBoot?: boolean;
 }
 
 /** What Proxmox, Talos and Kubernetes say about a cluster. */

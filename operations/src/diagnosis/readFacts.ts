@@ -41,8 +41,8 @@ export interface ClusterInState extends Pick<DiagnosisFacts, 'etcdQuota' | 'expi
   members: Member[];
   /** The names of all nodes of the state and of the stack file. Absent: no Node counts as a leftover. */
   names?: string[];
-  /** See `NodeFacts.installed`. By node. */
-  installations?: (lists: Lists) => Promise<Map<string, string>>;
+  /** By node. */
+  installations?: (lists: Lists) => Promise<Map<string, Pick<NodeFacts, 'installed' | 'mayStillBoot'>>>;
   leaseNamespace: string;
   settings?: LossSettings;
   /** A kubelet may report the address of another network. Absent: no reported address counts. */
@@ -77,7 +77,7 @@ export async function readFacts(
     const { member } = node;
     const vm = await readVm(clients, facts, member);
     if (vm) node.vm = vm;
-    if (installations?.has(member.name)) node.installed = installations.get(member.name);
+    Object.assign(node, installations?.get(member.name));
     node.reportedAddress = reportedAddress(facts, member, expected);
     if (!mayRun(facts, node)) {
       // The run that has it out of service may wait for this.

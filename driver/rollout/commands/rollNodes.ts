@@ -1,5 +1,6 @@
 import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { isUndefined } from 'es-toolkit/predicate/isUndefined';
 import { changesSettings, isDrained } from '../../../config/planner/change';
 import { planNextBatch } from '../../plan/batches';
 import { causesOfUnfinished } from '../../plan/drift/compareNow';
@@ -27,8 +28,8 @@ export interface NodeRollout {
   deadline: Deadline;
   continuation: Continuation;
   status: RolloutStatus;
-  /** The first call creates the new release's templates and images on every host. @returns the end of the run if that fails. */
-  templates: () => Promise<Result | undefined>;
+  /** The first call creates the new release's templates and images on every host. @returns why that has failed. */
+  templates: () => Promise<string | undefined>;
 }
 
 /** What `roll` adds to the loop: batches, pauses, time limits, and the checks of a script. */
@@ -44,13 +45,14 @@ export function rollNodes(rollout: NodeRollout): Promise<Result | undefined> {
       await status.rolling(`${listOf(batch)}, ${index + 1} of ${nodes.length}`);
       await status.flux.suspendAgain();
       // Not earlier: a script's callback may run a command that needs the lock of the state.
-      const otherUpdate = Promise.allSettled([templates()]);
-      const run = { ...options, otherUpdate, nextNode: batch.length > 1 ? undefined : nodes[index + 1]?.name };
+      const otherUpdateSucceeds = templates().then(isUndefined, () => false);
+      const nextNode = batch.length > 1 ? undefined : nodes[index + 1]?.name;
+      const run = { ...options, otherUpdateSucceeds, nextNode };
       const change = (): Promise<unknown> => changeBatch(run, batch, [index, nodes.length], options.parallel);
-      await deadline.measure(batch, change).finally(() => otherUpdate);
+      await deadline.measure(batch, change).finally(() => otherUpdateSucceeds);
     },
     afterBatch: async (batch, left) => {
-      const failure = await templates();
+      const failure = unprepared(rollout, await templates());
       if (failure) return failure;
       const isBack = (name: string): boolean => nodes.some((node) => node.name === name && !left.includes(node));
       options.goneNodes = plan.goneNodes?.filter((name) => !isBack(name));
@@ -59,8 +61,21 @@ export function rollNodes(rollout: NodeRollout): Promise<Result | undefined> {
       if (!options.whyStopAfterNode || (await isOutOfService(options, left.slice(0, 1)))) return undefined;
       return askAfter(rollout, unchecked.splice(0));
     },
-    advice: (batch, exitCode, index) => adviceAfter(rollout, batch, exitCode, index),
+    advice: async (batch, exitCode, index) => {
+      // Failed templates may be why the node has failed.
+      const cause = options.signal.aborted ? undefined : await templates();
+      return [cause, await adviceAfter(rollout, batch, exitCode, index)].filter(Boolean).join('\n') || undefined;
+    },
   });
+}
+
+/** The end of a run whose preparation has failed for this cause. */
+export function unprepared({ options, continuation }: NodeRollout, cause: string | undefined): Result | undefined {
+  if (cause === undefined) return undefined;
+  if (options.signal.aborted)
+    return stopped(ExitCode.interrupted, `The run stopped before the next node. ${toContinue(options, 'roll')}`);
+  const next = `The run has stopped before the next node. Fix the cause, then run ${continuation.command()}`;
+  return stopped(ExitCode.blocked, `${cause}\n${next}`);
 }
 
 /** The nodes that may change now, or why none may. */

@@ -27,8 +27,7 @@ import { hasOutdatedComponents, updateComponents } from '../cluster/talosManifes
 import { applyUpdate, type RollOptions } from '../common/update';
 import { refuseOtherProgram } from '../guards/otherProgram';
 import { prepareSkip, type SkipUpdate } from '../common/lastUpdate';
-import { toContinue } from './loop';
-import { type NodeRollout, paused, rollNodes } from './rollNodes';
+import { type NodeRollout, paused, rollNodes, unprepared } from './rollNodes';
 import { recordOf } from '../../run/record';
 import { heldNodes } from '../../../config/releases/held';
 import { isSameRelease } from '../../../config/releases/slots';
@@ -40,12 +39,10 @@ interface Rollout extends NodeRollout {
   skipUpdate: SkipUpdate;
   /** The nodes that earlier runs have left out of service. */
   inProgress: string[];
-  /** Why the preparation has failed, without advice. */
-  preparationFailure?: string;
 }
 
 /** The stages that follow the confirmation. The first one that returns a result ends the run. */
-const STAGES = [prepare, resumeNodes, changeNodes, finishRecorded, applyRemainingChanges, checkEffect, nameUnready];
+const STAGES = [prepare, resumeNodes, rollNodes, finishRecorded, applyRemainingChanges, checkEffect, nameUnready];
 
 /** Suspends Flux, runs the stages, and resumes Flux however they end. */
 export async function rollOut(
@@ -64,9 +61,7 @@ export async function rollOut(
     beforeUpdate: () => status.flux.suspendAgain(),
     awaitingUpdate: new Map(),
   };
-  const templates = once(() =>
-    preparing(rollout, () => prepareFor(run, { prepare: confirmed.plan.prepare, nodes: [] }, 'roll')),
-  );
+  const templates = once(() => failureOf(prepareFor(run, { prepare: confirmed.plan.prepare, nodes: [] }, 'roll')));
   const rollout: Rollout = { ...confirmed, options: run, kubernetes, status, skipUpdate, templates };
   let result: Result | undefined;
   try {
@@ -105,7 +100,7 @@ async function prepare(rollout: Rollout): Promise<Result | undefined> {
     await prepareFor(options, { prepare: [], nodes }, 'roll');
     await pullKubernetesImages(options, nodes);
   };
-  return failure ?? preparing(rollout, prepareNodes);
+  return unprepared(rollout, failure ?? (await failureOf(prepareNodes())));
 }
 
 /**
@@ -121,20 +116,14 @@ async function startTestPods({ options, nodes: [first], inProgress }: Rollout): 
     .catch(() => undefined);
 }
 
-async function preparing(rollout: Rollout, act: () => Promise<void>): Promise<Result | undefined> {
-  const { options, continuation } = rollout;
+async function failureOf(preparation: Promise<void>): Promise<string | undefined> {
   try {
-    await act();
+    await preparation;
     return undefined;
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
-    if (options.signal.aborted)
-      return stopped(ExitCode.interrupted, `The run stopped before the next node. ${toContinue(options, 'roll')}`);
     const what = error instanceof UpdateError ? 'The templates and images could not be prepared.\n' : '';
-    const cause = `${what}${error.message}`;
-    const next = `The run has stopped before the next node. Fix the cause, then run ${continuation.command()}`;
-    rollout.preparationFailure = cause;
-    return stopped(ExitCode.blocked, `${cause}\n${next}`);
+    return `${what}${error.message}`;
   }
 }
 
@@ -145,14 +134,6 @@ async function resumeNodes(rollout: Rollout): Promise<Result | undefined> {
   } catch (error) {
     return stoppedBy(error, rollout.options.log);
   }
-}
-
-/** If both the first node and the templates fail, the result is the node's. The templates may be the cause, so it names them. */
-async function changeNodes(rollout: Rollout): Promise<Result | undefined> {
-  const result = await rollNodes(rollout);
-  const { preparationFailure: failure } = rollout;
-  if (!result || failure === undefined || result === (await rollout.templates())) return result;
-  return { ...result, message: [failure, result.message].filter(Boolean).join('\n') };
 }
 
 /** An update of the whole stack does that, too. */

@@ -64,8 +64,8 @@ export interface NodeUpdateOptions extends Consents {
   watch?: number;
   /** The node that the run changes next. Its test pods are started during this change. */
   nextNode?: string | undefined;
-  /** Settles when the update that runs during this change has ended. That update holds the lock of the state. */
-  otherUpdate?: Promise<unknown>;
+  /** Resolves when the update that runs during this change has ended. That update holds the lock of the state. */
+  otherUpdateSucceeds?: Promise<boolean>;
   /**
    * Collects the nodes that were recorded without the engine, by name. Undefined: no update follows for them.
    * `isComplete`: the machine and the state have the very configuration that an update would send.

@@ -30,13 +30,11 @@ export interface ChangeToRecord {
  * which templates it has begun, and a write of the state would drop them.
  */
 async function mayWriteState(
-  { stack, log, otherUpdate }: NodeUpdateOptions,
+  { stack, otherUpdateSucceeds }: NodeUpdateOptions,
   view: StackView,
   report: (message: string) => void,
 ): Promise<boolean> {
-  await otherUpdate;
-  const hasFailed = log.events.findLast(({ type }) => type.startsWith('prepare.'))?.type === 'prepare.started';
-  if (!hasFailed) return true;
+  if ((await otherUpdateSucceeds) !== false) return true;
   const hasNonePending = async (): Promise<boolean> => (await view.state()).pendingOperations().length === 0;
   // They may belong to another run that is still at work.
   return (await hasNonePending()) || waitForStackLock(stack, report).then(hasNonePending);

@@ -14,7 +14,7 @@ const QUIET = ['--require', './test/support/quiet.ts'];
 const WITH_TOOLS = ['--require', './test/support/tools.ts'];
 
 /** The folders that `npm test` leaves out. .ci/run and .ci/slow run them. */
-const NOT_QUICK = ['compat', 'dataLoss', 'e2e', 'extended', 'lab', 'package', 'real', 'sweeps', 'vm'];
+const NOT_QUICK = ['compat', 'dataLoss', 'e2e', 'extended', 'lab', 'package', 'programs', 'real', 'sweeps', 'vm'];
 const quick = readdirSync('test', { withFileTypes: true })
   .filter((entry) => entry.isDirectory() && !NOT_QUICK.includes(entry.name))
   .filter(({ name }) => readdirSync(join('test', name), { recursive: true }).some((file) => file.endsWith('.test.ts')))
@@ -26,6 +26,7 @@ const SUITES = {
   quick: [...IN_PARALLEL, ...LIMIT, ...QUIET, 'test/*.test.ts', ...quick],
   extended: [...IN_PARALLEL, ...LIMIT, ...QUIET, ...WITH_TOOLS, all('extended')],
   lab: [...LIMIT, ...WITH_TOOLS, all('lab')],
+  programs: ['--exit', ...WITH_TOOLS, all('programs')],
   sweeps: [...IN_PARALLEL, ...LIMIT, all('sweeps')],
   monitor: [...LIMIT, ...WITH_TOOLS, all('lab/monitor')],
   package: ['--bail', ...WITH_TOOLS, all('package')],

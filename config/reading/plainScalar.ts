@@ -1,6 +1,6 @@
 /*
  * What a value without quotes means for Pulumi, whose reader (go-yaml 3) follows neither YAML 1.1 nor 1.2.
- * test/e2e/oneReading.test.ts compares this with the Pulumi CLI.
+ * test/programs/oneReading.test.ts compares this with the Pulumi CLI.
  */
 
 export type PlainScalar = string | number | boolean | null;

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { REPOSITORY } from '../../support/stack-files';
 
-/** A fake of npm and npx. Two suites with real machines at the same time fail. */
+/** A fake of npm and npx. Three suites with real machines at the same time fail. */
 const SUITE = `case "$*" in
-  *real/* | *test:vm) mkdir cluster && sleep 0.02 && rmdir cluster || exit 1 ;;
-  *e2e/ntfy*) eval "$NTFY" ;;
+  *real/* | *test:vm) for place in a b none; do mkdir $place && break; done; sleep 0.02; rmdir $place; [ $place != none ] || exit 1 ;;
+  *e2e/tutorial*) eval "$TUTORIAL" ;;
 esac
 echo '  2 passing (1s)'`;
 
@@ -34,29 +34,40 @@ describe('npm run test:slow', () => {
     return spawnSync('bash', [join(root, '.ci/slow'), ...names], { env, encoding: 'utf8' });
   }
 
-  it('runs every suite once, and only one with real machines at a time', () => {
+  it('runs every suite once, and only two with real machines at a time', () => {
     const { status, stdout } = slow({});
     // The last release is part of the gate.
     const releases = ['compat/format1', 'compat/adopted0.8'];
-    const all = [...suites, ...releases, 'lab', 'image', 'vm', 'mutations', 'proxmox', 'renovate', 'sweeps'];
+    const all = [
+      ...suites,
+      ...releases,
+      'lab',
+      'image',
+      'vm',
+      'mutations',
+      'programs',
+      'proxmox',
+      'renovate',
+      'sweeps',
+    ];
     assert.equal(status, 0, stdout);
     assert.deepEqual(stdout.match(/^\S+(?= +\d+:\d\d {2}passed$)/gm)?.sort(), all.sort());
     assert.ok(stdout.endsWith(`\n${2 * all.length} passed, 0 failed\n`), stdout);
   });
 
-  for (const [what, NTFY, end] of [
+  for (const [what, TUTORIAL, end] of [
     ['has failing tests', "echo '  1 passing'; echo '  3 failing'; exit 3", /3 failing\n[^]*\n3 passed, 3 failed\n$/],
     ['reaches its time limit', 'exit 124', /stopped after 90 minutes[^]*\n2 passed, 1 failed\n$/],
     ['runs no test', 'exit 0', /\n2 passed, 1 failed\n$/],
   ] as const)
     it(`fails if a suite ${what}, and still runs the others`, () => {
-      const { status, stdout } = slow({ NTFY }, 'e2e/ntfy', 'mutations');
+      const { status, stdout } = slow({ TUTORIAL }, 'e2e/tutorial', 'mutations');
       assert.equal(status, 1, stdout);
       assert.match(stdout, end);
     });
 
   it('counts the tests of a suite that starts mocha several times', () => {
-    assert.match(slow({ NTFY: "echo '  20 passing (36m)'" }, 'e2e/ntfy').stdout, /\n22 passed, 0 failed\n$/);
+    assert.match(slow({ TUTORIAL: "echo '  20 passing (36m)'" }, 'e2e/tutorial').stdout, /\n22 passed, 0 failed\n$/);
   });
 
   it('runs every suite in exactly one share', () => {
@@ -69,12 +80,12 @@ describe('npm run test:slow', () => {
     assert.deepEqual([status, stdout], [1, '']);
     assert.match(stderr, /real nodes need root/);
     assert.equal(slow({ USER_ID: '1000' }, 'image').status, 1);
-    assert.equal(slow({ USER_ID: '1000' }, 'e2e/ntfy').status, 0);
+    assert.equal(slow({ USER_ID: '1000' }, 'e2e/tutorial').status, 0);
   });
 
   it('refuses a suite that does not exist', () => {
-    const { status, stderr } = slow({}, 'ntfy');
+    const { status, stderr } = slow({}, 'tutorial');
     assert.equal(status, 1);
-    assert.match(stderr, /There is no suite ntfy\. These exist: .*e2e\/ntfy/);
+    assert.match(stderr, /There is no suite tutorial\. These exist: .*e2e\/tutorial/);
   });
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { EngineModel, type Goal, type Provider } from './model';
 import { CHAIN, SCENARIOS, type Recorded, type Update } from './scenarios';
 
-/** Written by test/e2e/engineModel.test.ts, which compares them with the real engine. */
+/** Written by test/programs/engineModel.test.ts, which compares them with the real engine. */
 const RECORDINGS = JSON.parse(readFileSync(join(__dirname, 'recordings.json'), 'utf8')) as Record<string, Recorded[]>;
 
 /** Runs the same updates with the model of the engine. */

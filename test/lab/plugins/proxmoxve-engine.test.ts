@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import * as proxmox from '@muhlba91/pulumi-proxmoxve';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
-import { Engine } from '../lab/plugins/engine';
-import { IMAGE_URL, ProxmoxLab } from '../lab/plugins/proxmox-lab';
+import { Engine } from './engine';
+import { IMAGE_URL, ProxmoxLab } from './proxmox-lab';
 
 interface Wish {
   templateId?: number;

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import type { V1Pod } from '@kubernetes/client-node';
-import type { Connection } from '../../lab/kubernetes/connection.js';
-import { isReady } from '../../lab/kubernetes/kubelets.js';
-import { applyWorkloads } from '../../lab/kubernetes/workloads/index.js';
-import { parseAuditLine } from '../../lab/monitor/audit-log.js';
-import { LAB_USERS } from '../../lab/kubernetes/index.js';
-import { AUDIT_POLICY } from '../../lab/monitor/index.js';
-import { findBinaries, plan, Stage, until } from '../lab/kubernetes/support';
+import type { Connection } from '../../../lab/kubernetes/connection.js';
+import { isReady } from '../../../lab/kubernetes/kubelets.js';
+import { applyWorkloads } from '../../../lab/kubernetes/workloads/index.js';
+import { parseAuditLine } from '../../../lab/monitor/audit-log.js';
+import { LAB_USERS } from '../../../lab/kubernetes/index.js';
+import { AUDIT_POLICY } from '../../../lab/monitor/index.js';
+import { findBinaries, plan, Stage, until } from './support';
 
 describe('lab/kubernetes: a Job whose pod opens a connection', () => {
   let stage: Stage;

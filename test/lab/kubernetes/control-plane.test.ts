@@ -5,13 +5,13 @@ import { createServer, request, type IncomingMessage } from 'node:http';
 import { PassThrough } from 'node:stream';
 import { KubeConfig, PortForward } from '@kubernetes/client-node';
 import type { V1Node, V1Pod, V1PodDisruptionBudget, V1VolumeAttachment } from '@kubernetes/client-node';
-import { ApiError, ifExists, type Connection } from '../../lab/kubernetes/connection.js';
-import { isReady } from '../../lab/kubernetes/kubelets.js';
-import { LAB_USERS } from '../../lab/kubernetes/index.js';
-import { applyWorkloads, workloadsSettled, workloadVolumes } from '../../lab/kubernetes/workloads/index.js';
-import { parseAuditLine } from '../../lab/monitor/audit-log.js';
-import { AUDIT_POLICY } from '../../lab/monitor/index.js';
-import { findBinaries, plan, Stage, until, type NodePlan } from '../lab/kubernetes/support';
+import { ApiError, ifExists, type Connection } from '../../../lab/kubernetes/connection.js';
+import { isReady } from '../../../lab/kubernetes/kubelets.js';
+import { LAB_USERS } from '../../../lab/kubernetes/index.js';
+import { applyWorkloads, workloadsSettled, workloadVolumes } from '../../../lab/kubernetes/workloads/index.js';
+import { parseAuditLine } from '../../../lab/monitor/audit-log.js';
+import { AUDIT_POLICY } from '../../../lab/monitor/index.js';
+import { findBinaries, plan, Stage, until, type NodePlan } from './support';
 
 /** In milliseconds. With it, an error in the lab does not look like a test that hangs. */
 const LIMIT = 60_000;

@@ -118,7 +118,7 @@ export interface Event extends KubeObject {
 }
 
 /** Whether condition `type` has status True. */
-export function holds(object: { status?: { conditions?: Condition[] } }, type: string): boolean {
+export function holds(object: { status?: { conditions?: Condition[] | null } }, type: string): boolean {
   return (
     object.status?.conditions?.some((condition) => condition.type === type && condition.status === 'True') ?? false
   );

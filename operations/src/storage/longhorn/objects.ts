@@ -54,7 +54,7 @@ export interface LonghornVolume extends KubeObject {
     robustness?: string;
     currentNodeID?: string;
     actualSize?: number;
-    conditions?: Condition[];
+    conditions?: Condition[] | null;
   };
 }
 
@@ -116,7 +116,7 @@ export interface DiskStatus {
   /** Bytes of its file system. */
   storageMaximum?: number;
   storageAvailable?: number;
-  conditions?: Condition[];
+  conditions?: Condition[] | null;
 }
 
 /** Longhorn's disks that are deleted with the VM of their node. */
@@ -126,13 +126,13 @@ export interface DeletedDisks {
   uuids: string[];
 }
 
-export function isReplaced({ conditions = [] }: DiskStatus): boolean {
-  return conditions.some(({ reason }) => reason === DISK_REPLACED);
+export function isReplaced({ conditions }: DiskStatus): boolean {
+  return (conditions ?? []).some(({ reason }) => reason === DISK_REPLACED);
 }
 
 /** Longhorn reports this while a node is down, and for half a minute after its manager has started. */
-export function isUnchecked({ conditions = [] }: DiskStatus): boolean {
-  return conditions.some(({ type, reason }) => type === 'Ready' && reason === 'NodeNotReady');
+export function isUnchecked({ conditions }: DiskStatus): boolean {
+  return (conditions ?? []).some(({ type, reason }) => type === 'Ready' && reason === 'NodeNotReady');
 }
 
 export function settingValue(settings: SettingObject[], name: string): string | undefined {

@@ -85,8 +85,8 @@ export class Scheduler {
   }
 
   private hasRoom(disk: Disk, volume: LonghornVolume | undefined): boolean {
-    const { storageMaximum, storageScheduled = 0, conditions = [] } = disk.status;
-    if (conditions.some(({ type, status }) => type === 'Schedulable' && status === 'False')) return false;
+    const { storageMaximum, storageScheduled = 0, conditions } = disk.status;
+    if (conditions?.some(({ type, status }) => type === 'Schedulable' && status === 'False')) return false;
     if (!storageMaximum) return true;
     const percent = Number(settingValue(this.settings, 'storage-over-provisioning-percentage') ?? 100);
     const limit = ((storageMaximum - (disk.spec.storageReserved ?? 0)) * percent) / 100;

@@ -246,6 +246,12 @@ describe('the drain of a node with Longhorn', () => {
       assert.equal(await outcome(), 'fail');
     });
 
+    it('accepts a disk whose conditions are null', async () => {
+      volume(['w1', 'w2']);
+      node('w1', { space: { conditions: null } });
+      assert.equal(await outcome(), 'pass');
+    });
+
     it('waits for the disks of a node that is back, but not of one that is down', async () => {
       volume(['w1', 'w2']);
       const conditions = [{ type: 'Ready', status: 'False', reason: 'NodeNotReady' }];

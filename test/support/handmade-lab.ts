@@ -34,13 +34,6 @@ const IGPU = {
   mapping: 'igpu',
 };
 
-interface Surroundings {
-  /** The release of Proxmox VE, and its Ceph. */
-  proxmox?: Pick<Inventory, 'release' | 'ceph'>;
-  /** The lab's workloads and LINSTOR volumes, which need three nodes with a data disk. */
-  workloads?: boolean;
-}
-
 /** A cluster that was built without prox-ops, and a project without a stack file. */
 export class HandmadeLab {
   /** Variables of the lab that the commands do not get. */
@@ -55,19 +48,19 @@ export class HandmadeLab {
     readonly folder: string,
   ) {}
 
-  /** @param base 127.BASE.0.0/16 */
+  /** @param base 127.BASE.0.0/16 @param proxmox the release of Proxmox VE, and its Ceph. */
   static async start(
     base: number,
     shape: (network: LabNetwork) => HandmadeSpec,
-    { proxmox, workloads = false }: Surroundings = {},
+    proxmox: Pick<Inventory, 'release' | 'ceph'> = {},
   ): Promise<HandmadeLab> {
     const network = testNetwork(base);
     const spec = shape(network);
     const hosts = productionInventory(network).hosts.map((host) => ({ ...host, pci: [IGPU] }));
     const options = {
       base,
-      // The lab installs its workloads when all these nodes are Ready.
-      nodes: workloads ? spec.nodes.map(({ name }) => name) : ['absent'],
+      // The lab would install its workloads when all these nodes are Ready.
+      nodes: ['absent'],
       withoutStackFile: true,
       auditedUsers: [ADMINISTRATOR],
       inventory: { hosts, ...proxmox },
@@ -89,7 +82,6 @@ export class HandmadeLab {
         assert.ok(left > 0, 'expected Ready nodes');
         await sleep(200);
       }
-      if (workloads) await engine.lab.armed();
       return made;
     } catch (error) {
       await engine.close();
@@ -97,7 +89,16 @@ export class HandmadeLab {
     }
   }
 
-  /** Starts the safety monitor in a lab without workloads. */
+  /** The options of a VM in Proxmox. Changes take effect. */
+  vm(vmid: number): Record<string, string> {
+    return this.engine.lab.parts.proxmox.site.vms.find(vmid)?.config ?? assert.fail(`there is no VM ${vmid}`);
+  }
+
+  bootId(node: string): string {
+    return this.engine.lab.parts.talos.byNode(node)?.bootId ?? assert.fail(`${node} does not run`);
+  }
+
+  /** Starts the safety monitor. */
   watch(): void {
     const { monitor, parts } = this.engine.lab;
     monitor.arm(this.spec.nodes.map(({ name }) => plannedNode(parts.talos.byNode(name) ?? assert.fail(name))));
@@ -174,14 +175,15 @@ export class HandmadeLab {
     return JSON.parse(await this.proxOps(expected, 'plan', '--json', '--strategy', 'replace')) as PlanOutput;
   }
 
-  /** Replaces one node or all, and asserts that their machines change as the plan says. */
-  async roll(plan: PlanOutput, only?: string): Promise<void> {
+  /** Replaces one node or all, and asserts that their machines change as the plan says. @returns what it printed. */
+  async roll(plan: PlanOutput, only?: string): Promise<string> {
     const nodes = this.spec.nodes.filter(({ name }) => name === (only ?? name));
     const args = only === undefined ? [] : ['--nodes', only];
     const before = await Promise.all(nodes.map(async (node) => [node, await this.machine(node)] as const));
-    await this.proxOps(0, 'roll', '--yes', '--strategy', 'replace', ...QUICK, ...args);
+    const output = await this.proxOps(0, 'roll', '--yes', '--strategy', 'replace', ...QUICK, ...args);
     const found = before.map(async ([node, was]) => surprises(node.name, was, await this.machine(node), plan));
     assert.deepEqual((await Promise.all(found)).flat(), []);
+    return output;
   }
 
   async machine({ vmid, address }: HandmadeNode): Promise<Machine> {
@@ -212,4 +214,12 @@ export class HandmadeLab {
       ...requests.map(({ verb, requestURI }) => `kubernetes ${verb} ${requestURI}`),
     ];
   }
+}
+
+/** Such a lab for the tests of this suite. It can be handed on at once, and works from the first hook on. */
+export function useHandmade(...how: Parameters<typeof HandmadeLab.start>): HandmadeLab {
+  const lab = Object.create(HandmadeLab.prototype) as HandmadeLab;
+  before(async () => void Object.assign(lab, await HandmadeLab.start(...how)));
+  after(() => lab.engine?.close());
+  return lab;
 }

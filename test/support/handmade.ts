@@ -62,24 +62,38 @@ export function terraformLab(network: LabNetwork): HandmadeSpec {
   };
 }
 
-/** The Terraform lab on Ceph, with UEFI, a TPM and firewalls. The worker has a NIC in two further VLANs. Talos installs no CoreDNS. */
-export function vlansLab(network: LabNetwork): HandmadeSpec {
+/**
+ * The Terraform lab on Ceph and VirtIO, with UEFI, a TPM, firewalls, a domain and an old feature flag. Talos installs no CoreDNS.
+ * The worker has a NIC in two further VLANs, a data disk on each bus, speed limits, USB, and a device that no new VM can get.
+ */
+export function untidyLab(network: LabNetwork): HandmadeSpec {
   const spec = terraformLab(network);
+  const system = 'vms-ceph:0,cache=writethrough,discard=on,iothread=1';
   const extended = (node: HandmadeNode, options: Record<string, string>, patch: object): HandmadeNode => ({
     ...node,
     options: {
-      ...node.options,
+      ...Object.fromEntries(Object.entries(node.options).filter(([key]) => key !== 'scsi0')),
       ...{ bios: 'ovmf', efidisk0: 'vms-ceph:1,efitype=4m', tpmstate0: 'vms-ceph:1,version=v2.0' },
-      scsi0: 'vms-ceph:0,cache=writethrough,discard=on,iothread=1,ssd=1',
-      net0: String(node.options['net0']).replace('firewall=0', 'firewall=1'),
-      ide2: 'vms-ceph:cloudinit',
+      ...{ virtio0: system, ide2: 'vms-ceph:cloudinit', numa: '1', vga: 'virtio', startup: 'order=1,up=30' },
+      net0: String(node.options['net0']).replace('firewall=0', 'firewall=1,queues=4'),
       ...options,
     },
-    patches: [...node.patches, patch],
+    patches: [
+      ...node.patches,
+      hostname(`${node.name}.example.org`),
+      { machine: { install: { disk: '/dev/vda' }, features: { rbac: true } } },
+      patch,
+    ],
   });
-  const vlans = {
+  const ofWorker = {
+    ...{ name: 'Talos-Worker.01', tags: 'gpu;k8s', hotplug: 'disk,network', localtime: '1' },
+    ...{ usb0: 'mapping=zigbee,usb3=1', rng0: 'source=/dev/hwrng' },
+    virtio0: `${system},mbps_rd=400,serial=boot`,
+    virtio1: 'local-lvm:100,discard=on,iothread=1',
+    sata1: 'local-lvm:50,cache=writeback,serial=photos,ssd=1',
+    scsi1: 'vms-ceph:60,backup=0,iops_wr=900',
     net1: 'virtio=BC:24:11:2E:C8:62,bridge=vmbr1,tag=62,firewall=1',
-    net2: 'virtio=BC:24:11:2E:C8:81,bridge=vmbr1,tag=81,firewall=1',
+    net2: 'virtio=BC:24:11:2E:C8:81,bridge=vmbr1,tag=81,firewall=1,mtu=9000',
   };
   const interfaces = ['10.20.62.2/23', '10.20.81.2/24'].map((address, index) => ({
     interface: `eth${index + 1}`,
@@ -91,7 +105,7 @@ export function vlansLab(network: LabNetwork): HandmadeSpec {
     ...spec,
     nodes: [
       extended(controlPlane, {}, { cluster: { coreDNS: { disabled: true } } }),
-      ...workers.map((worker) => extended(worker, vlans, { machine: { network: { interfaces } } })),
+      ...workers.map((worker) => extended(worker, ofWorker, { machine: { network: { interfaces } } })),
     ],
   };
 }
@@ -331,14 +345,8 @@ export function metalNode(
   };
 }
 
-/** One computer, and no Proxmox. */
+/** One computer with a disk for LINSTOR, and no Proxmox. */
 export function metalLab(network: LabNetwork): HandmadeSpec {
-  const first = metalNode(network, 1, 'controlplane');
+  const first = metalNode(network, 1, 'controlplane', 100);
   return { clusterName: 'metal', endpoint: `https://${first.address}:6443`, ...RELEASE, nodes: [first] };
-}
-
-/** Three computers with a disk for LINSTOR each. All are control planes, and run pods. */
-export function linstorMetalLab(network: LabNetwork): HandmadeSpec {
-  const node = (last: number): HandmadeNode => metalNode(network, last, 'controlplane', 100);
-  return { ...metalLab(network), nodes: [node(1), node(2), node(3)] };
 }

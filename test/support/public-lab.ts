@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import type { HandmadeNode, HandmadeSpec } from '../../lab/handmade/spec';
 import type { LabNetwork } from '../../lab/world/network';
+import { editStack, setKey } from './engine-cluster';
 import { macFor } from './handmade';
 import type { HandmadeLab } from './handmade-lab';
 import { GATEWAY, VIP, type PublicCluster } from './public-clusters';
+import { rawStack } from './stack-files';
 
 const HOSTS = ['baldar', 'odin', 'thor'];
 
@@ -52,26 +54,62 @@ export async function assertNothingToDo(lab: HandmadeLab): Promise<void> {
   assert.doesNotMatch(output, /by hand|manual(ly| changes)|outside of prox-ops/);
 }
 
+/** Runs `adopt`, which must name no loss, and `up`. Then the plan must be empty. */
+export async function adoptUnnoticed(lab: HandmadeLab, args: string[] = []): Promise<void> {
+  assert.doesNotMatch(await adoptAndUpdate(lab, args), /✗/);
+  await assertNothingToDo(lab);
+}
+
 /**
- * Runs `adopt` and `up`. Each VM gets only tags, notes and a startup order, and no machine notices anything.
- * @param lost the settings that `adopt` must name as lost in a replacement.
+ * `adopt` writes to no API. The first `up` gives each VM only tags, notes and a startup order, and no machine notices anything.
+ * @param beforeUp what the owner does in between. @returns what `adopt` has printed.
  */
-export async function adoptUnnoticed(lab: HandmadeLab, args: string[] = [], lost: string[] = []): Promise<void> {
+export async function adoptAndUpdate(lab: HandmadeLab, args: string[] = [], beforeUp?: () => void): Promise<string> {
   const machines = () =>
     Promise.all(
       lab.spec.nodes.map(async (node) => {
         const { vm, configuration } = await lab.machine(node);
-        const boot = lab.engine.lab.parts.talos.byNode(node.name)?.bootId ?? assert.fail(node.name);
-        return { boot, configuration, vm: { ...vm, tags: '', description: '', startup: '' } };
+        return { boot: lab.bootId(node.name), configuration, vm: { ...vm, tags: '', description: '', startup: '' } };
       }),
     );
-  const before = await machines();
-  const marked = (await lab.adopt(0, ...args)).match(/✗.*/g) ?? [];
-  assert.deepEqual(
-    marked.map((line) => /would lose (\S+)/.exec(line)?.[1] ?? line),
-    lost,
-  );
+  const [before, earlier] = [await machines(), lab.writes()];
+  const output = await lab.adopt(0, ...args);
+  assert.deepEqual(lab.writes(), earlier);
+  assert.equal(rawStack(lab.engine.stackFile)['adopted'], undefined);
+  beforeUp?.();
   await lab.proxOps(0, 'up');
   assert.deepEqual(await machines(), before);
-  await assertNothingToDo(lab);
+  const ofNodes = `^(talos|kubernetes)|/qemu/(${lab.spec.nodes.map(({ vmid }) => vmid).join('|')})\\b(?!/config$)`;
+  const toNodes = (writes: string[]) => writes.filter((write) => new RegExp(ofNodes).test(write));
+  assert.deepEqual(toNodes(lab.writes()), toNodes(earlier));
+  return output;
+}
+
+/** Adds vm.max_map_count to these patches, and shortens the waits of `up`. */
+export function addSysctl({ engine }: HandmadeLab, to: 'cluster' | 'worker'): void {
+  const at = ['config', 'prox-ops:talos', 'patches', to];
+  const patch = { machine: { sysctls: { 'vm.max_map_count': '262144' } } };
+  editStack(engine, (file) => (file.hasIn(at) ? file.addIn(at, patch) : file.setIn(at, [patch])));
+  setKey(engine, 'rollout', { healthPasses: 1, watchTime: 0, firstWatchTime: 0 });
+}
+
+/** Asserts that the VM is gone, and that a holder has its data disk, whose `photos` are the node's name. @returns the volume. */
+export function assertHeld(lab: HandmadeLab, node: string, vmid: number): string {
+  const { vms, volumes } = lab.engine.lab.parts.proxmox.site;
+  assert.equal(vms.find(vmid), undefined);
+  const { config, host } = vms.find(1_000_000 + vmid) ?? assert.fail(`${node} has no holder`);
+  const volume = String(config['unused0']);
+  const { content } = volumes.get(volume, host);
+  assert.deepEqual([config['name'], config['protection'], content.state['photos']], [`${node}-data`, '1', node]);
+  return volume;
+}
+
+/** Needs the safety monitor, which still watches for lost data (I9) after it is disarmed. @returns what `destroy` has printed. */
+export async function destroyWithoutLoss(lab: HandmadeLab): Promise<string> {
+  const { monitor } = lab.engine.lab;
+  monitor.disarm();
+  const output = await lab.proxOps(0, 'destroy', '--yes');
+  const { invariants } = await monitor.judgement();
+  assert.deepEqual(invariants.find(({ invariant }) => invariant === 'I9')?.violations, []);
+  return output;
 }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { isDiskless, keyOf } from '../../../lab/linstor/model/state.js';
 import type { Event } from '../../simulation/faults';
 import { Scenario } from '../../simulation/scenario';
 
@@ -79,6 +80,25 @@ describe('nodes without a VM', () => {
 });
 
 describe('linstor.alwaysEvacuate', () => {
+  it('moves the replicas off each node without a VM before its satellite stops', async () => {
+    const nodes = ['w1', 'w2', 'w3'];
+    const site = await Scenario.start({ nodes, metal: ALL, method: 'upgrade', alwaysEvacuate: true });
+    const { linstor } = site.world;
+    const replicasOn = (node: string): number =>
+      [...linstor.model.cluster.definitions.values()]
+        .flatMap(({ replicas }) => replicas.get(keyOf(node)) ?? [])
+        .filter((replica) => !isDiskless(replica)).length;
+    assert.ok(nodes.every((node) => replicasOn(node) > 0));
+    const [stop, whenStopped] = [linstor.satelliteDown.bind(linstor), new Map<string, number>()];
+    linstor.satelliteDown = (node) => {
+      whenStopped.set(node, Math.max(whenStopped.get(node) ?? 0, replicasOn(node)));
+      stop(node);
+    };
+    await site.expect(0, site.change());
+    assert.deepEqual(Object.fromEntries(whenStopped), { w1: 0, w2: 0, w3: 0 });
+    site.assertHealthy();
+  });
+
   for (const method of [undefined, 'upgrade', 'reboot'] as const)
     for (const alwaysEvacuate of [true, false])
       it(`${alwaysEvacuate ? 'moves replicas off' : 'unset, leaves replicas on'} a kept disk (${method ?? 'replace'})`, async () => {

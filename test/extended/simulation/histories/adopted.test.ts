@@ -32,6 +32,22 @@ describe('a simulated cluster that was adopted', () => {
     assert.deepEqual([...site.violations(), ...site.flaws()], []);
   });
 
+  it('gets a worker back with abort after its replacement was killed during the drain', async () => {
+    const history = await AdoptedHistory.adopt(ISO);
+    const { site } = history;
+    const { generation } = site.world.machines.of(WORKER) ?? assert.fail();
+    site.world.trouble = ({ request, process }) => {
+      if (!site.world.api.at(`/api/v1/nodes/${WORKER}`).spec.unschedulable || !request.includes('eviction')) return {};
+      site.kill(process.driver, 'both');
+      return { answer: 'no' };
+    };
+    assert.equal((await history.run(['roll', '--replace', WORKER])).exitCode, 'killed');
+    site.world.trouble = () => ({});
+    assert.equal((await history.run(['abort', WORKER])).exitCode, 0);
+    assert.equal(site.world.machines.of(WORKER)?.generation, generation);
+    assert.deepEqual([...history.violations(), ...history.flaws()], []);
+  });
+
   for (const command of [['roll'], ['reboot', WORKER]])
     it(`moves no replica off a data disk that its VM still owns, while that VM stays: ${command[0]}`, async () => {
       const site = await AdoptedHistory.adopt(ISO);

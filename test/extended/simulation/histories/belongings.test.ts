@@ -34,6 +34,11 @@ describe('what an owner keeps on the VMs of a simulated cluster', () => {
     it(`survives a minor release without a blocker: ${what}`, async () =>
       assert.deepEqual(await outcomeOf([what], 'Talos minor', LOCAL), [undefined, '']));
 
+  it('survives a minor release of an adopted cluster', async () => {
+    const adopted = { ...LOCAL, adopted: 'Terraform' } as const;
+    assert.deepEqual(await outcomeOf(['object store', 'snapshot'], 'Talos minor', adopted), [undefined, '']);
+  });
+
   for (const kind of ['host', 'worker removed', 'data disk removed'] as const) {
     it(`is lost only after the owner has named it: ${kind}`, async () =>
       assert.deepEqual(await outcomeOf(['object store', 'notes'], kind, LARGE), [

@@ -28,6 +28,7 @@ import {
   REGISTRY_PASSWORD,
   talhelperLab,
   terraformLab,
+  untidyLab,
 } from '../../../../support/handmade';
 import { vmArgumentsOf } from '../../../../../config/nodes/vmArguments';
 import { inNewForm } from '../../../../support/new-form';
@@ -131,6 +132,13 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     assert.match(text, /admissionControl: \{ \$patch: delete \}/);
     assert.doesNotMatch(text, new RegExp(`${REGISTRY_PASSWORD}|kind: Secret`));
     assert.equal(config.proxmox.vm?.disks?.system?.cache, 'writethrough');
+  });
+
+  it('keeps data disks on three buses, and the speed limits of each role', async () => {
+    const { lost, config } = await adopted(untidyLab);
+    const { controlplane, worker } = config.roles;
+    assert.deepEqual([lost, planCluster(config).nodes.map(({ dataDisks }) => dataDisks.length)], [['rng0'], [0, 3]]);
+    assert.deepEqual([controlplane.vm?.disks?.system?.mbps_rd, worker.vm?.disks?.system?.mbps_rd], [undefined, 400]);
   });
 
   function newLab(network: LabNetwork): ReturnType<typeof dhcpLab> {
@@ -343,6 +351,7 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
       [lost, config.cluster.ipv6?.gateway, config.nodes['storage']?.usb],
       [['rng0'], 'fe80::1', ['zigbee']],
     );
+    assert.equal(config.cluster.ipv6?.subnet, 'fd00:1::/64');
     assert.deepEqual(config.roles.worker.dataDisk, [20, { size: 20, storage: 'vms-ceph' }]);
   });
 });

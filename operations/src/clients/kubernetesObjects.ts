@@ -96,14 +96,17 @@ export interface ObjectWithConditions extends KubeObject {
   };
 }
 
+interface Endpoint {
+  addresses: string[];
+  conditions?: { ready?: boolean };
+  nodeName?: string;
+  targetRef?: { name?: string };
+}
+
+/** Both lists are null while no pod of the Service has an address. */
 export interface EndpointSlice extends KubeObject {
-  endpoints?: {
-    addresses: string[];
-    conditions?: { ready?: boolean };
-    nodeName?: string;
-    targetRef?: { name?: string };
-  }[];
-  ports?: { name?: string; protocol?: string; port?: number }[];
+  endpoints?: Endpoint[] | null;
+  ports?: { name?: string; protocol?: string; port?: number }[] | null;
 }
 
 export interface Event extends KubeObject {

@@ -56,6 +56,12 @@ describe('network check: a Job on one node', () => {
     assert.deepEqual(left(), []);
   });
 
+  it('has no peer while CoreDNS has no pod, whose EndpointSlice then has null for its lists', async () => {
+    const metadata = { namespace: 'kube-system', labels: { 'kubernetes.io/service-name': 'kube-dns' } };
+    world.kubernetes.put(SLICE, { metadata, ports: null, endpoints: null });
+    assert.match(await look(), /^pass: .*not probed: no CoreDNS pod on another node/);
+  });
+
   describe('its Job', () => {
     const made = async (): Promise<Any> => {
       await look();

@@ -23,11 +23,11 @@ export async function dnsPods(kubernetes: Kubernetes): Promise<Peer[]> {
   return slices.flatMap(peersIn);
 }
 
-function peersIn({ endpoints = [], ports = [] }: EndpointSlice): Peer[] {
-  const tcp = ports.filter(({ protocol = 'TCP', port }) => protocol === 'TCP' && port !== undefined);
+function peersIn({ endpoints, ports }: EndpointSlice): Peer[] {
+  const tcp = (ports ?? []).filter(({ protocol = 'TCP', port }) => protocol === 'TCP' && port !== undefined);
   const port = (tcp.find(({ name }) => name?.includes('dns')) ?? tcp[0])?.port;
   if (port === undefined) return [];
-  return endpoints.flatMap(({ addresses, conditions, nodeName: node }) => {
+  return (endpoints ?? []).flatMap(({ addresses, conditions, nodeName: node }) => {
     const [address] = addresses;
     if (node === undefined || address === undefined || conditions?.ready === false) return [];
     return [{ address, port, node }];

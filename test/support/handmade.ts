@@ -93,7 +93,7 @@ export function untidyLab(network: LabNetwork): HandmadeSpec {
     sata1: 'local-lvm:50,cache=writeback,serial=photos,ssd=1',
     scsi1: 'vms-ceph:60,backup=0,iops_wr=900',
     net1: 'virtio=BC:24:11:2E:C8:62,bridge=vmbr1,tag=62,firewall=1',
-    net2: 'virtio=BC:24:11:2E:C8:81,bridge=vmbr1,tag=81,firewall=1,mtu=9000',
+    net2: 'virtio=BC:24:11:2E:C8:81,bridge=vmbr0,tag=81,firewall=1,mtu=9000',
   };
   const interfaces = ['10.20.62.2/23', '10.20.81.2/24'].map((address, index) => ({
     interface: `eth${index + 1}`,

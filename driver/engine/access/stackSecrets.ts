@@ -1,8 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import type { ConfigMap, Stack } from '@pulumi/pulumi/automation';
+import { expandPatches, patchLists } from '../../../config/reading/expand';
+import { noteDecrypted } from '../../../config/reading/sops';
 import { mapping, valueAt } from '../../../config/reading/values';
 import { yamlValue } from '../../../config/reading/yaml';
-import { ExitCode } from '../../run/exit';
+import type { StackConfig } from '../../../config/schema';
+import { Blocked, ExitCode } from '../../run/exit';
 import { secrets } from '../../run/secretFilter';
 import { type ReadableStack } from '../state/directRead';
 import { runPulumi } from '../pulumi/pulumiCli';
@@ -73,6 +76,23 @@ export async function nestedSecrets(stack: ReadableStack): Promise<Plaintexts> {
         JSON.parse(value),
       );
   return plaintexts;
+}
+
+/** The configuration as the program gets it. @throws Blocked if a patch that is encrypted as a whole is none. */
+export function withPlaintexts(config: StackConfig, plaintexts: Plaintexts): StackConfig {
+  if (plaintexts.size === 0) return config;
+  const revive = (_: string, value: unknown): unknown => plaintexts.get(String(mapping(value)['secure'])) ?? value;
+  const plain = JSON.parse(JSON.stringify(config), revive) as StackConfig;
+  const texts = patchLists(plain).flatMap((at) => [valueAt(plain, at)].flat().filter((one) => typeof one === 'string'));
+  if (texts.length === 0) return plain;
+  for (const text of texts) noteDecrypted(text);
+  const { problems, files } = expandPatches(mapping(plain), undefined);
+  if (problems.length > 0 || files.length > 0)
+    throw new Blocked(
+      `An encrypted entry of ${problems[0]?.at.slice(0, 3).join('.') ?? 'the patches'} is not ` +
+        'the YAML of a strategic merge patch. Encrypt the text of the patch again.',
+    );
+  return plain;
 }
 
 /** Registers the stack's secrets, so that they are removed from all output. @returns the stack's configuration. */

@@ -10,6 +10,7 @@ import { describeMachine, planCluster } from '../../../config/plan';
 import { topProperty } from '../../../config/planner/vmProperties';
 import { mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
+import { nestedSecrets, withPlaintexts } from '../access/stackSecrets';
 import { currentSchematicId } from '../state/schematics';
 import { stackConfig } from '../../stack/stackFile';
 import { appliedVm, changedProperties, lostInRefresh } from './appliedVm';
@@ -34,7 +35,7 @@ export async function undecidedIn(stack: Stack, state: StackState): Promise<Pick
     (name) => readByProvider(state, name).length > 0 || 'description' in lostInRefresh(state, name),
   );
   if (changed.length === 0) return {};
-  const config = await stackConfig(stack);
+  const config = withPlaintexts(await stackConfig(stack), await nestedSecrets(stack));
   const nodes = changed.map((name) => {
     const notes = hasOnlyNewNotes(config, state, name) ? ['description'] : [];
     return [name, { undecided: byDecision(config, state, name).undecided.concat(notes) }] as const;
@@ -62,7 +63,10 @@ export function againstApplied(config: StackConfig, state: State, change: Resour
   };
 }
 
-/** Whether a refresh has read notes into a description that would otherwise stay. A preview would replace the VM for them. */
+/**
+ * Whether a refresh has read notes into a description that would otherwise stay. A preview would replace the VM for them.
+ * @param config with its plaintexts, which are part of the description's digest.
+ */
 function hasOnlyNewNotes(config: StackConfig, state: StackState, name: string): boolean {
   const { description } = lostInRefresh(state, name);
   const node = description === undefined ? undefined : planCluster(config).nodes.find((one) => one.name === name);

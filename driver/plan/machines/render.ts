@@ -4,13 +4,10 @@ import { imageKeyOf, ownImageOf } from '../../../config/nodes/images';
 import { patchLayers } from '../../../config/machines/machinePatches';
 import { asClones } from '../../../config/machines/platform';
 import { installerImage, planCluster } from '../../../config/plan';
-import { expandPatches, patchLists } from '../../../config/reading/expand';
-import { noteDecrypted } from '../../../config/reading/sops';
-import { mapping, valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import type { ReadableStack } from '../../engine/state/directRead';
 import { clonedNodes } from '../../engine/vms/platforms';
-import { nestedSecrets, type Plaintexts } from '../../engine/access/stackSecrets';
+import { nestedSecrets, type Plaintexts, withPlaintexts } from '../../engine/access/stackSecrets';
 import type { StackState } from '../../engine/state/state';
 import { Blocked } from '../../run/exit';
 import { remembered } from '../../run/remembered';
@@ -113,21 +110,4 @@ function rendererOf(config: StackConfig, secrets: string, ports: RenderPorts): R
       );
     }
   };
-}
-
-/** The configuration as the program gets it. @throws Blocked if a patch that is encrypted as a whole is none. */
-export function withPlaintexts(config: StackConfig, plaintexts: Plaintexts): StackConfig {
-  if (plaintexts.size === 0) return config;
-  const revive = (_: string, value: unknown): unknown => plaintexts.get(String(mapping(value)['secure'])) ?? value;
-  const plain = JSON.parse(JSON.stringify(config), revive) as StackConfig;
-  const texts = patchLists(plain).flatMap((at) => [valueAt(plain, at)].flat().filter((one) => typeof one === 'string'));
-  if (texts.length === 0) return plain;
-  for (const text of texts) noteDecrypted(text);
-  const { problems, files } = expandPatches(mapping(plain), undefined);
-  if (problems.length > 0 || files.length > 0)
-    throw new Blocked(
-      `An encrypted entry of ${problems[0]?.at.slice(0, 3).join('.') ?? 'the patches'} is not ` +
-        'the YAML of a strategic merge patch. Encrypt the text of the patch again.',
-    );
-  return plain;
 }

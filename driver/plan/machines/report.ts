@@ -15,7 +15,7 @@ import { topProperty } from '../../../config/planner/vmProperties';
 import { connectKubernetes } from '../../engine/access/access';
 import type { ReadableStack } from '../../engine/state/directRead';
 import { schematicTextOf } from '../../engine/state/schematics';
-import { nestedSecrets, type Plaintexts } from '../../engine/access/stackSecrets';
+import { nestedSecrets, type Plaintexts, withPlaintexts } from '../../engine/access/stackSecrets';
 import { CONFIGURATION_TYPE, SCHEMATIC_TYPE } from '../../engine/state/state';
 import { doing } from '../../run/activity';
 import { secrets } from '../../run/secretFilter';
@@ -34,7 +34,7 @@ import {
 import { editsForNextVm } from './editsForNextVm';
 import { renamedNics, type NicChange, type NicSources } from './nicNames';
 import { differencesFromPeers } from './peers';
-import { configurationsOf, NEW_SCHEMATIC, withPlaintexts } from './render';
+import { configurationsOf, NEW_SCHEMATIC } from './render';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { unanswered } from '../unanswered';
 import { talosIn } from '../../engine/access/clients';

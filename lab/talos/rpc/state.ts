@@ -37,6 +37,8 @@ export const stateMethods: Methods = {
   streaming: {
     [`${S}/List`]: async (guest, { namespace, type, options }: Kind & { options: Query | null }, send, { roles }) => {
       checkAccess(type, roles);
+      // Talos notices each change of a disk. Here, a test may have made one without an event.
+      if (type === TYPES.discovered.type && guest.boot!.stage === 'maintenance') guest.boot!.refresh();
       const wanted = filter(options);
       for (const resource of guest.boot!.resources.list(namespace, type))
         if (wanted(resource)) await send({ resource });

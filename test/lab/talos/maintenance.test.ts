@@ -29,6 +29,15 @@ describe('talos: maintenance mode and first configuration', () => {
     assert.match(secure.stderr, /x509: certificate signed by unknown authority/);
   });
 
+  it('shows what is on a disk now, and not what it had at the boot', async () => {
+    const { state } = site.fleet.byNode('empty')?.hardware.disks[0]?.content ?? assert.fail();
+    const volumes = async () => (await insecure(30, 'get', 'discoveredvolumes', '-o', 'json')).stdout;
+    state['foreignFileSystem'] = 'ext4';
+    assert.match(await volumes(), /"ext4"/);
+    delete state['foreignFileSystem'];
+    assert.doesNotMatch(await volumes(), /"ext4"/);
+  });
+
   it('stays in maintenance mode when talosctl rejects the configuration', async () => {
     writeFileSync(site.file('wrong.yaml'), 'version: v1alpha1\nmachine:\n  type: worker\n');
     const { code, stderr } = await insecure(30, 'apply-config', '-f', site.file('wrong.yaml'));

@@ -3,20 +3,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { effectOnPage } from '../support/change-table';
 import { configChanges } from '../support/config-changes';
-import { generatedPart } from '../support/generated-part';
 import { REPOSITORY } from '../support/stack-files';
 
 describe('docs/config-changes.md', () => {
-  it('has a row for each change that `npm run docs config-changes` tries', () => {
-    const page = readFileSync(join(REPOSITORY, 'docs/config-changes.md'), 'utf8');
-    const rows = generatedPart(page, 'docs config-changes').matchAll(/^\| `(.+?)` +\| (.+?) +\|/gm);
-    assert.deepEqual(
-      [...rows].map(([, key, what]) => `${key}: ${what}`),
-      configChanges((address) => address).flatMap(([, changes]) => changes.map(({ key, what }) => `${key}: ${what}`)),
-    );
-  });
-
-  // e2e/config-changes compares the page with the plans of a cluster, and e2e/appliedChanges applies the changes.
+  // test/extended/docs/configChanges.test.ts compares the page with the planner.
   it('has no row that reaches two nodes unchecked, except those that cannot hurt', () => {
     const page = readFileSync(join(REPOSITORY, 'docs/config-changes.md'), 'utf8');
     const all = configChanges((address) => address).flatMap(([, changes]) => changes);

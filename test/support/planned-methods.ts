@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { stepSettings } from '@prox-ops/operations/runtime/contract/settings';
 import { ignoredPaths, nodeVmArgs, replacingPaths } from '../../components/nodeVm';
 import { schematicText } from '../../config/nodes/variants';
 import { planCluster, targetOf } from '../../config/plan';
@@ -17,7 +18,7 @@ import {
 } from '../../driver/engine/state/state';
 import { configurationsOf } from '../../driver/plan/machines/render';
 import { pendingNodes } from '../../driver/plan/readPlan';
-import { planFrom } from '../../driver/plan/rollPlan';
+import { planFrom, type RollPlan } from '../../driver/plan/rollPlan';
 import { renderMachine } from '../../driver/stack/renderMachine';
 import { differingPaths, keeping, touches } from '../simulation/engine/vmDiff';
 
@@ -29,7 +30,7 @@ import { differingPaths, keeping, touches } from '../simulation/engine/vmDiff';
 const urnOf = (type: string, name: string): string => `urn:pulumi:test::prox-ops::${type}::${name}`;
 const NODE = 'prox-ops:node:TalosNode';
 
-interface Resource {
+export interface Resource {
   type: string;
   urn: string;
   /** Empty for a resource of the cluster. */
@@ -41,9 +42,10 @@ interface Resource {
   replaceOnChanges?: string[];
 }
 
-/** As components/talosNode.ts has them. */
-function resourcesOf(config: StackConfig): Resource[] {
+/** As components/talosNode.ts has them. @param built the stack file with which the data disks were created. */
+function resourcesOf(config: StackConfig, built = config): Resource[] {
   const { nodes } = planCluster(config);
+  const known = (value: string) => ({ apply: (use: (value: string) => unknown) => use(value) }) as never;
   const idOf = (variant: string): string => createHash('sha256').update(schematicText(config, variant)).digest('hex');
   const shared = (type: string, name: string) => ({
     type,
@@ -62,21 +64,41 @@ function resourcesOf(config: StackConfig): Resource[] {
       ...{ type, urn: urnOf(`${NODE}$${type}`, node + suffix), node, parent: urnOf(NODE, node) },
       inputs: structuredClone({ ...inputs }),
     });
-    const schematic = { apply: (use: (id: string) => string) => use(idOf(variant)) };
-    const vm = own(VM_TYPE, nodeVmArgs(config, plan, schematic as never), '-vm');
+    const volumes = dataDisks.map(({ slot }) => known(`${built.proxmox.dataStorage}:${node}-${slot}`));
+    const vm = own(VM_TYPE, nodeVmArgs(config, plan, known(idOf(variant)), volumes), '-vm');
     return [
       { ...vm, ignoreChanges: ignoredPaths(plan), replaceOnChanges: ['clone', 'vmId', ...replacingPaths(plan)] },
       own(CONFIGURATION_TYPE, { node: address }, '-config'),
       own(NODE_READY_TYPE, { node: targetOf(plan), release: { ...release, schematic: idOf(variant) } }),
-      own(HEALTH_GATE_TYPE, {}),
+      own(HEALTH_GATE_TYPE, { settings: stepSettings(config) }),
       ...dataDisks.map(({ slot, size }) => own(DATA_DISK_SIZE_TYPE, { slot, size }, `-${slot}`)),
     ];
   });
   return [shared(BOOTSTRAP_TYPE, 'bootstrap'), ...schematics, ...ofNodes];
 }
 
+export type ModelledPlan = Pick<RollPlan, 'nodes' | 'prepare' | 'remaining'> & {
+  /** What blocks the whole run. */
+  refusals: string[];
+};
+
 /** @param secrets text of a secrets.yaml. @returns the methods that each node gets for an edited stack file. */
 export async function plannerFor(config: StackConfig, secrets: string) {
+  const plan = await plansFor(config, secrets);
+  return async (edited: StackConfig): Promise<Record<string, string>> => {
+    const { nodes, refusals } = await plan(edited);
+    const methods: Record<string, string> = {};
+    for (const { name, action } of nodes) methods[name] = [methods[name] ?? [], action].flat().join(', ');
+    return refusals.length > 0 ? { all: 'refused' } : methods;
+  };
+}
+
+/** The same for whole plans. @param sharedOf the resources that belong to no node. */
+export async function plansFor(
+  config: StackConfig,
+  secrets: string,
+  sharedOf: (config: StackConfig) => Promise<Resource[]> = () => Promise.resolve([]),
+) {
   const texts = new Map<string, Promise<string>>();
   const render: typeof renderMachine = (...args) => {
     const [{ cluster, talos }, { role, release }, , patches, options] = args;
@@ -103,39 +125,35 @@ export async function plannerFor(config: StackConfig, secrets: string) {
   };
   await withTexts(config, before);
   const state = stateOf(before);
+  const shared = await sharedOf(config);
 
-  return async (edited: StackConfig): Promise<Record<string, string>> => {
-    const after = resourcesOf(edited);
+  return async (edited: StackConfig): Promise<ModelledPlan> => {
+    const after = resourcesOf(edited, config);
     await withTexts(edited, after);
-    const changes = previewOf(before, after);
-    const pending = await pendingNodes(
-      stack,
-      { ...planFrom(changes), changes: changes.all() },
-      { config: edited, state },
-    );
+    const ofNodes = (resources: Resource[]) => resources.filter(({ node }) => node !== '');
+    const changes = previewOf([...ofNodes(before), ...shared], [...ofNodes(after), ...(await sharedOf(edited))]);
+    const previewed = { ...planFrom(changes), changes: changes.all() };
+    const pending = await pendingNodes(stack, previewed, { config: edited, state });
     const { nodes, refused, impossible } = planChanges(pending, edited, {});
-    const methods: Record<string, string> = {};
-    for (const { name, action } of nodes) methods[name] = [methods[name] ?? [], action].flat().join(', ');
-    // Either blocks the whole run.
-    return refused.length + impossible.length > 0 ? { all: 'refused' } : methods;
+    const remaining = previewed.remaining.filter(({ node }) => !pending.some(({ name }) => name === node));
+    const refusals = [...refused.map(({ message }) => message), ...impossible];
+    return { nodes, prepare: previewed.prepare, remaining, refusals };
   };
 }
 
 function previewOf(before: Resource[], after: Resource[]): ChangeSet {
   const resources = new Map([...before, ...after].map((one) => [one.urn, one]));
-  const steps = [...resources.values()]
-    .filter(({ node }) => node !== '')
-    .map((resource) => {
-      const [old, next] = [before, after].map((all) => all.find(({ urn }) => urn === resource.urn)?.inputs);
-      const { ignoreChanges = [], replaceOnChanges = [] } = resource;
-      const kept = old && next ? keeping(ignoreChanges, old, next) : next;
-      const diffs = old && kept ? differingPaths(old, kept) : [];
-      const forces = resource.type === VM_TYPE && touches(diffs, replaceOnChanges);
-      return { ...resource, old, next: kept, diffs, forces };
-    });
+  const steps = [...resources.values()].map((resource) => {
+    const [old, next] = [before, after].map((all) => all.find(({ urn }) => urn === resource.urn)?.inputs);
+    const { ignoreChanges = [], replaceOnChanges = [] } = resource;
+    const kept = old && next ? keeping(ignoreChanges, old, next) : next;
+    const diffs = old && kept ? differingPaths(old, kept) : [];
+    const forces = touches(diffs, replaceOnChanges);
+    return { ...resource, old, next: kept, diffs, forces };
+  });
   const changes = new ChangeSet();
-  for (const { urn, parent, node, old, next, diffs } of steps) {
-    const isReplaced = steps.some((one) => one.node === node && one.forces);
+  for (const { urn, parent, node, old, next, diffs, forces } of steps) {
+    const isReplaced = forces || (node !== '' && steps.some((one) => one.node === node && one.forces));
     const own = isReplaced
       ? ['delete-replaced', 'replace', 'create-replacement']
       : [diffs.length > 0 ? 'update' : 'same'];

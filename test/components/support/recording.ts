@@ -51,11 +51,12 @@ export class Recording {
    * @param unknownSchematic records a preview in which the schematic is not known yet, because an extension was added.
    * @param slowValidation no validation ends while other resources are still created.
    * @param refusal every validation fails with this text.
+   * @param idOf gives each resource its id.
    */
   static async of(
     config: StackConfig,
     plan = planCluster(config),
-    { beforeKubernetes = false, unknownSchematic = false, slowValidation = false, refusal = '' } = {},
+    { beforeKubernetes = false, unknownSchematic = false, slowValidation = false, refusal = '', idOf = idByName } = {},
   ): Promise<Recording> {
     const inputs = new Map<string, Record<string, any>>();
     const calls: Recording['calls'] = [];
@@ -66,7 +67,7 @@ export class Recording {
         if (args.name.startsWith('template-b-')) await aWhile();
         created.push(args.name);
         const unknown = unknownSchematic && args.type === SCHEMATIC;
-        return { id: unknown ? '' : `${args.name}-id`, state: { ...args.inputs, ...outputs(args.type) } };
+        return { id: unknown ? '' : idOf(args), state: { ...args.inputs, ...outputs(args.type) } };
       },
       call: async ({ token, inputs: given }) => {
         calls.push({ token, inputs: given });
@@ -120,6 +121,10 @@ export class Recording {
   ofType(type: string): Registration[] {
     return this.all.filter((registration) => registration.type === type);
   }
+}
+
+function idByName({ name }: pulumi.runtime.MockResourceArgs): string {
+  return `${name}-id`;
 }
 
 async function aWhile(): Promise<void> {

@@ -3,7 +3,7 @@ import { parseApiPath, type ApiTarget } from './apiPath.js';
 /**
  * Every request that prox-ops may send to the Kubernetes API. The driver's RBAC roles are generated from this table.
  * The client's methods accept only paths in it: others do not compile, and are refused at run time.
- * test/e2e/addons.test.ts compares the table with the API server's audit log, so it has no unused permissions.
+ * test/e2e/cases/permissions.ts compares the table with the API server's audit log, so it has no unused permissions.
  */
 
 /** The RBAC verbs that we use. `update` is a PUT request. */

@@ -1,45 +1,38 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { watch } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
-  ApiextensionsV1Api,
   CoreV1Api,
   type KubernetesObject,
   KubernetesObjectApi,
   makeInformer,
-  NodeV1Api,
-  PatchStrategy,
   type V1NodeStatus,
   type V1ResourceQuota,
 } from '@kubernetes/client-node';
-import { staleRecords } from '../../driver/features/orphans/dnsRecords';
-import type { Lease } from '../../operations/src/clients/kubernetesObjects';
-import { connect } from '../../operations/src/clients/session';
-import { type Clock, type LifecycleInputs } from '../../operations/src/runtime/contract/contract';
-import { followFlux } from '../../operations/src/checks/flux';
-import { leave } from '../../operations/src/migrations/storedProviders';
-import { realClock } from '../../operations/src/runtime/time/clock';
-import { removeNode } from '../../operations/src/lifecycle/steps';
-import { trustProxmoxCertificate } from '../../operations/src/clients/proxmox/request';
-import { toLease } from '../../operations/src/lease/leaseRecord';
-import { storeOf } from '../../operations/src/storage/guard';
-import { longhorn, longhornVolume } from '../support/disk-storage';
+import { staleRecords } from '../../../driver/features/orphans/dnsRecords';
+import type { Lease } from '../../../operations/src/clients/kubernetesObjects';
+import { connect } from '../../../operations/src/clients/session';
+import { type Clock, type LifecycleInputs } from '../../../operations/src/runtime/contract/contract';
+import { followFlux } from '../../../operations/src/checks/flux';
+import { leave } from '../../../operations/src/migrations/storedProviders';
+import { realClock } from '../../../operations/src/runtime/time/clock';
+import { removeNode } from '../../../operations/src/lifecycle/steps';
+import { trustProxmoxCertificate } from '../../../operations/src/clients/proxmox/request';
+import { toLease } from '../../../operations/src/lease/leaseRecord';
+import { storeOf } from '../../../operations/src/storage/guard';
+import { defineKind } from '../../support/customKinds';
+import { longhorn, longhornVolume } from '../../support/disk-storage';
 import {
   adminConfig,
-  DRIVER_USER,
   driverRequests,
   tableLines,
   withRules,
   writeDriverKubeconfig,
-} from '../support/driver-identity';
-import { setKey } from '../support/engine-cluster';
-import { assertInvariants } from '../support/invariants';
-import { useCluster } from '../support/lab-suite';
-import { savedVariables } from '../support/variables';
+} from '../../support/driver-identity';
+import type { EngineLab } from '../../support/engine-lab';
+import { savedVariables } from '../../support/variables';
 
-const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-4'];
 const LINSTOR = 'piraeus-datastore';
 /** How much faster the clock of `fast()` runs. */
 const FASTER = 50;
@@ -47,107 +40,24 @@ const FASTER = 50;
 /** Kinds of Flux sources that the lab does not define, by plural. */
 const OTHER_SOURCES = { ocirepositories: 'OCIRepository', helmrepositories: 'HelmRepository', buckets: 'Bucket' };
 
-interface SatelliteConfiguration {
-  nodeAffinity: { nodeSelectorTerms: { matchExpressions: { values: string[] }[] }[] };
-  storagePools: { name: string; source: { hostDevices: string[] } }[];
-}
-
-/** The driver reaches LINSTOR's controller only through the API server here. */
-describe('add-ons on the real engine and API server', () => {
-  const options = { base: 140, nodes: NODES, rollout: { suspendFlux: ['apps'] }, auditedUsers: [DRIVER_USER] };
-  const engine = useCluster(options, () => setKey(engine, 'linstor.url', undefined));
-  let folder: string;
-  let driverKubeconfig: string;
-  const restoreVariables = savedVariables();
-
-  before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'prox-ops-addons-'));
-    driverKubeconfig = join(folder, 'driver.kubeconfig');
-  });
-
-  after(async () => {
-    restoreVariables();
-
-    rmSync(folder, { recursive: true, force: true });
-  });
-
-  it('schedules pods of the RuntimeClass on the GPU node', async () => {
-    const api = (await adminConfig(engine)).makeApiClient(NodeV1Api);
-    const { handler, scheduling } = await api.readRuntimeClass({ name: 'nvidia' });
-    assert.deepEqual([handler, scheduling?.nodeSelector], ['nvidia', { 'nvidia.com/gpu.present': 'true' }]);
-  });
-
-  it('shows no difference for a field that Flux owns, even after a refresh', async () => {
-    const objects = KubernetesObjectApi.makeApiClient(await adminConfig(engine));
-    const body = {
-      apiVersion: 'node.k8s.io/v1',
-      kind: 'RuntimeClass',
-      metadata: { name: 'nvidia', labels: { 'kustomize.toolkit.fluxcd.io/name': 'apps' } },
-      handler: 'nvidia',
-      scheduling: { nodeSelector: { 'nvidia.com/gpu.present': 'true', 'example.com/pool': 'ai' } },
-    };
-    await objects.patch(body, undefined, undefined, 'flux', true, PatchStrategy.ServerSideApply);
-    const preview = await engine.pulumi(['preview', '--refresh', '--expect-no-changes']);
-    assert.equal(preview.code, 0, preview.output);
-  });
-
-  it('sets the host devices of the satellites once Piraeus has defined their kind', async () => {
-    await definePiraeus();
-    setKey(engine, 'addons', { linstorHostDevices: ['/dev/sdb'] });
-    const up = await engine.proxOps('up');
-    assert.equal(up.code, 0, up.output);
-    const objects = KubernetesObjectApi.makeApiClient(await adminConfig(engine));
-    const metadata = { name: 'prox-ops-host-devices' };
-    const found = await objects.read({ apiVersion: 'piraeus.io/v1', kind: 'LinstorSatelliteConfiguration', metadata });
-    const { spec } = found as unknown as { spec: SatelliteConfiguration };
-    const [pool] = spec.storagePools;
-    assert.deepEqual([pool?.name, pool?.source.hostDevices], ['lvm-thick', ['/dev/sdb']]);
-    const [term] = spec.nodeAffinity.nodeSelectorTerms;
-    assert.deepEqual(
-      term?.matchExpressions.flatMap(({ values }) => values).sort(),
-      NODES.filter((name) => name.startsWith('k8s-work')),
-    );
-    const again = await engine.pulumi(['preview', '--refresh', '--expect-no-changes']);
-    assert.equal(again.code, 0, again.output);
-  });
-
-  it('replaces a control plane and a worker with only the permissions of the driver’s role', async () => {
-    await pinnedVolume('k8s-work-1');
-    await writeDriverKubeconfig(engine, driverKubeconfig);
-    const released = await engine.proxOps('release', 'v1.12.4');
-    assert.equal(released.code, 0, released.output);
-    const given = { PROX_OPS_KUBECONFIG: driverKubeconfig };
-    const roll = await engine.proxOpsWith(given, 'roll', '--yes', '--nodes', 'k8s-ctrl-2', 'k8s-work-1');
-    assert.equal(roll.code, 0, roll.output);
-    const status = await engine.proxOpsWith(given, 'status');
-    assert.equal(status.code, 0, status.output);
-    const orphans = await engine.proxOpsWith(given, 'orphans');
-    assert.equal(orphans.code, 0, orphans.output);
-    const verify = await engine.proxOpsWith(given, 'verify', '--json');
-    assert.ok(verify.code === 0 || verify.code === 2, verify.output);
-    const { refused, unknown } = driverRequests(engine);
-    assert.deepEqual({ refused, unknown }, { refused: [], unknown: [] });
-    await assertInvariants(engine);
-  });
-
-  it('keeps the add-ons in the state during a roll', async () => {
-    const preview = await engine.pulumi(['stack', 'export']);
-    const { deployment } = JSON.parse(preview.stdout) as { deployment: { resources: { type: string }[] } };
-    const types = deployment.resources.map(({ type }) => type);
-    for (const kind of [
-      'core/v1:ServiceAccount',
-      'rbac.authorization.k8s.io/v1:ClusterRole',
-      'node.k8s.io/v1:RuntimeClass',
-    ])
-      assert.ok(types.includes(`kubernetes:${kind}`), kind);
-  });
+/**
+ * Needs a cluster that audits the driver's user, has no `linstor.url`, and has been through `testFirstRollout`, whose requests count as
+ * used. Leaves objects of Longhorn and other operators, so it comes last.
+ */
+export function testPermissions(engine: EngineLab): void {
+  const driverKubeconfig = () => join(engine.project, 'driver.kubeconfig');
 
   describe('permissions that a rollout rarely needs', () => {
     let inputs: LifecycleInputs;
+    let restoreVariables: () => void;
+
+    after(() => restoreVariables());
 
     before(async () => {
+      restoreVariables = savedVariables();
+      await writeDriverKubeconfig(engine, driverKubeconfig());
       inputs = await healthGateInputs('k8s-work-2');
-      process.env.PROX_OPS_KUBECONFIG = driverKubeconfig;
+      process.env.PROX_OPS_KUBECONFIG = driverKubeconfig();
       const { PATH, NODE_EXTRA_CA_CERTS = '' } = engine.lab.processEnvironment();
       process.env.PATH = PATH;
       trustProxmoxCertificate(readFileSync(NODE_EXTRA_CA_CERTS, 'utf8'));
@@ -172,7 +82,7 @@ describe('add-ons on the real engine and API server', () => {
         body: { metadata, spec: { hard: { pods: '0' } } },
       });
       await quotaCounted(core);
-      const health = await engine.proxOpsWith({ PROX_OPS_KUBECONFIG: driverKubeconfig }, 'health');
+      const health = await engine.proxOpsWith({ PROX_OPS_KUBECONFIG: driverKubeconfig() }, 'health');
       await core.deleteNamespacedResourceQuota({ ...metadata });
       assert.equal(health.code, 2, health.output);
       assert.match(health.stdout, /exceeded quota: no-pods/);
@@ -203,7 +113,7 @@ describe('add-ons on the real engine and API server', () => {
 
     it('allow watching all kinds of Flux objects, as a rebuild does', async () => {
       for (const [plural, kind] of Object.entries(OTHER_SOURCES))
-        await define({ plural, kind, group: 'source.toolkit.fluxcd.io', scope: 'Namespaced' });
+        await defineKind(engine, { plural, kind, group: 'source.toolkit.fluxcd.io', scope: 'Namespaced' });
       const { kubernetes } = await connect(inputs.access, realClock);
       const ends = new AbortController();
       const following = followFlux(kubernetes, { clock: fast(), signal: ends.signal }, () => undefined);
@@ -232,21 +142,36 @@ describe('add-ons on the real engine and API server', () => {
     });
 
     it('allow reading the applications of Argo CD', async () => {
-      await define({ plural: 'applications', kind: 'Application', group: 'argoproj.io', scope: 'Namespaced' });
+      await defineKind(engine, {
+        plural: 'applications',
+        kind: 'Application',
+        group: 'argoproj.io',
+        scope: 'Namespaced',
+      });
       const { kubernetes } = await connect(inputs.access, realClock);
       assert.deepEqual((await kubernetes.list('/apis/argoproj.io/v1alpha1/applications')) ?? [], []);
       await requested(['list applications']);
     });
 
     it('allow reading the databases of CloudNativePG', async () => {
-      await define({ plural: 'clusters', kind: 'Cluster', group: 'postgresql.cnpg.io', scope: 'Namespaced' });
+      await defineKind(engine, {
+        plural: 'clusters',
+        kind: 'Cluster',
+        group: 'postgresql.cnpg.io',
+        scope: 'Namespaced',
+      });
       const { kubernetes } = await connect(inputs.access, realClock);
       assert.deepEqual((await kubernetes.list('/apis/postgresql.cnpg.io/v1/clusters')) ?? [], []);
       await requested(['list clusters']);
     });
 
     it('allow reading the tolerations of a LinstorCluster, and one claim as a driver of 0.3.0 does', async () => {
-      await define({ plural: 'linstorclusters', kind: 'LinstorCluster', group: 'piraeus.io', scope: 'Cluster' });
+      await defineKind(engine, {
+        plural: 'linstorclusters',
+        kind: 'LinstorCluster',
+        group: 'piraeus.io',
+        scope: 'Cluster',
+      });
       const { kubernetes } = await connect(inputs.access, realClock);
       assert.equal(await kubernetes.get('/api/v1/namespaces/default/persistentvolumeclaims/gone'), undefined);
       assert.deepEqual((await kubernetes.list('/apis/piraeus.io/v1/linstorclusters')) ?? [], []);
@@ -304,50 +229,6 @@ describe('add-ons on the real engine and API server', () => {
     await informer.stop();
   }
 
-  /** Installs the CustomResourceDefinition of Piraeus. */
-  async function definePiraeus(): Promise<void> {
-    const plural = 'linstorsatelliteconfigurations';
-    await define({ plural, kind: 'LinstorSatelliteConfiguration', group: 'piraeus.io', scope: 'Cluster' });
-  }
-
-  /** Installs a CustomResourceDefinition without a schema. */
-  async function define({ plural, kind, group, scope }: Record<'plural' | 'kind' | 'group' | 'scope', string>) {
-    const api = (await adminConfig(engine)).makeApiClient(ApiextensionsV1Api);
-    const openAPIV3Schema = { type: 'object', x_kubernetes_preserve_unknown_fields: true };
-    const version = { name: 'v1', served: true, storage: true, schema: { openAPIV3Schema } };
-    await api.createCustomResourceDefinition({
-      body: {
-        apiVersion: 'apiextensions.k8s.io/v1',
-        kind: 'CustomResourceDefinition',
-        metadata: { name: `${plural}.${group}` },
-        spec: { group, scope, names: { plural, singular: kind.toLowerCase(), kind }, versions: [version] },
-      },
-    });
-  }
-
-  /** Creates a pod with a claim that stays on its node during a drain, so the driver has to look up its volume. */
-  async function pinnedVolume(node: string): Promise<void> {
-    const core = (await adminConfig(engine)).makeApiClient(CoreV1Api);
-    const metadata = { name: 'pinned', namespace: 'default' };
-    const resources = { requests: { storage: '1Gi' } };
-    await core.createNamespacedPersistentVolumeClaim({
-      namespace: 'default',
-      body: { metadata, spec: { accessModes: ['ReadWriteOnce'], storageClassName: '', resources } },
-    });
-    const annotations = { 'kubernetes.io/config.mirror': 'by-hand' };
-    await core.createNamespacedPod({
-      namespace: 'default',
-      body: {
-        metadata: { ...metadata, annotations },
-        spec: {
-          nodeName: node,
-          containers: [{ name: 'main', image: 'example.net/pinned:1' }],
-          volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'pinned' } }],
-        },
-      },
-    });
-  }
-
   /** The status that the kubelet of the planned machine would have reported. */
   function lastSeen({ node }: LifecycleInputs): V1NodeStatus {
     const text = { architecture: 'amd64', operatingSystem: 'linux', osImage: 'Talos', kernelVersion: '6.12' };
@@ -377,4 +258,4 @@ describe('add-ons on the real engine and API server', () => {
     const access = JSON.parse(healthGate.outputs.access?.plaintext ?? '') as LifecycleInputs['access'];
     return { ...(healthGate.inputs as LifecycleInputs), access };
   }
-});
+}

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { readBundle } from '../../driver/features/secrets/bundle';
 import { seedResources } from '../../lab/linstor/index';
 import { completeSync } from '../../lab/linstor/model/sync';
 import type { EngineLab } from './engine-lab';
@@ -67,6 +68,16 @@ export async function assertCredentialsWork(
   const arguments_ = ['--talosconfig', credentials.talosconfig, 'etcd', 'members', '--nodes', first?.address ?? ''];
   const members = await run('talosctl', arguments_, { env: engine.lab.processEnvironment() });
   for (const name of nodes.filter((node) => node.includes('ctrl'))) assert.match(members.stdout, new RegExp(name));
+}
+
+/** @param copy path of a copy of the Talos secrets. */
+export function assertNoSecretIn(text: string, copy: string): void {
+  const read = readBundle(readFileSync(copy, 'utf8'));
+  assert.ok('bundle' in read);
+  const { cluster, secrets, trustdinfo, certs } = read.bundle;
+  const keys = Object.values(certs).map(({ key }) => key);
+  for (const secret of [cluster.secret, secrets.bootstraptoken, trustdinfo.token, ...keys])
+    assert.equal(text.includes(secret), false);
 }
 
 /** Does what `drbdadm primary --force` does to volumes whose best replica is Outdated, as docs/backup.md describes. */

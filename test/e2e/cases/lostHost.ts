@@ -13,8 +13,7 @@ const RESTORED_VM = 900;
  * without the host baldar.
  */
 export function testLostHost(engine: EngineLab, base: number): void {
-  describe("the loss of the endpoint's host, with a control plane and a worker", function () {
-    this.bail(true);
+  describe("the loss of the endpoint's host, with a control plane and a worker", () => {
     const byHand = () => engine.lab.parts.proxmox.byHand;
     let backup: ReturnType<ReturnType<typeof byHand>['backup']>;
     let before: Record<string, number>;

@@ -60,7 +60,7 @@ export function testSettings(engine: EngineLab): void {
       }
       write(['role']);
       const { code, output } = await engine.proxOps('up');
-      assert.ok(code !== 0 && /role/.test(output), output);
+      assert.ok(code !== 0 && output.includes(`refuses the machine configuration of ${CONTROL_PLANE}`), output);
     });
 
     it('is refused by a direct update, also if it needs a new disk or comes with a replacement', async () => {

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { watch } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
+  CoordinationV1Api,
   CoreV1Api,
   type KubernetesObject,
   KubernetesObjectApi,
@@ -65,7 +66,10 @@ export function testPermissions(engine: EngineLab): void {
 
     const context = { report: () => undefined, runId: 'test', holder: 'test@here:1' };
 
-    it('allow deleting the Node object of a removed node', async () => {
+    it('allow creating the lease, and deleting the Node object of a removed node', async () => {
+      // An administrator's update has created it. No run holds it now.
+      const leases = (await adminConfig(engine)).makeApiClient(CoordinationV1Api);
+      await leases.deleteNamespacedLease({ name: 'prox-ops-rollout', namespace: 'kube-system' });
       const core = (await adminConfig(engine)).makeApiClient(CoreV1Api);
       await core.createNode({ body: { metadata: { name: 'gone' } } });
       await core.replaceNodeStatus({ name: 'gone', body: { metadata: { name: 'gone' }, status: lastSeen(inputs) } });

@@ -25,15 +25,6 @@ export function testFirstPolicies(engine: EngineLab): void {
 
     afterEach(() => configure({}));
 
-    it('say nothing about unknown values in a plain preview', async () => {
-      const pack = join(REPOSITORY, 'policies');
-      const flags = ['--policy-pack', pack, '--policy-pack-config', join(pack, 'config.json')];
-      const { code, output } = await engine.pulumi(['preview', ...flags]);
-      assert.equal(code, 0, output);
-      assert.match(output, /prox-ops@v/);
-      assert.doesNotMatch(output, /can't run policy/);
-    });
-
     it('block up before anything is created, also those of a pack that --policy-pack names', async () => {
       configure({ 'vm-tags': { required: ['backup-daily'] } });
       const output = await engine.exits(2, 'up', '--policy-pack', REFUSING_PACK);
@@ -61,5 +52,15 @@ export function testFirstPolicies(engine: EngineLab): void {
         assert.ok(report.resources > 50);
         assert.deepEqual(engine.lab.status().vms, []);
       }));
+
+    // The commands above have created the stack.
+    it('say nothing about unknown values in a plain preview', async () => {
+      const pack = join(REPOSITORY, 'policies');
+      const flags = ['--policy-pack', pack, '--policy-pack-config', join(pack, 'config.json')];
+      const { code, output } = await engine.pulumi(['preview', ...flags]);
+      assert.equal(code, 0, output);
+      assert.match(output, /prox-ops@v/);
+      assert.doesNotMatch(output, /can't run policy/);
+    });
   });
 }

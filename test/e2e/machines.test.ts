@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { FASTEST } from '../../lab/world/durations';
 import { editStack, generations } from '../support/engine-cluster';
 import { assertNoChange, useLab } from '../support/lab-suite';
 import { testOnlyControlPlane } from './cases/onlyControlPlane';
@@ -8,7 +9,8 @@ const VM_ID = 8004;
 
 describe('a cluster without a VIP, whose worker has two data disks, a USB device and provider arguments', () => {
   const rollout = { nodeReadyTimeout: 120, rollback: 'manual' };
-  const engine = useLab({ base: 176, nodes: ['k8s-ctrl-1', WORKER, 'k8s-work-2'], rollout });
+  const durations = { ...FASTEST };
+  const engine = useLab({ base: 176, nodes: ['k8s-ctrl-1', WORKER, 'k8s-work-2'], rollout, durations });
   const site = () => engine.lab.parts.proxmox.site;
   const config = () => site().vms.find(VM_ID)?.config ?? {};
   const dataDisks = () => engine.lab.parts.proxmox.hardware(VM_ID)?.disks.slice(1) ?? [];
@@ -91,5 +93,5 @@ describe('a cluster without a VIP, whose worker has two data disks, a USB device
 
   it('has no difference afterwards', () => assertNoChange(engine, '--refresh', '--diff'));
 
-  testOnlyControlPlane(engine);
+  testOnlyControlPlane(engine, durations);
 });

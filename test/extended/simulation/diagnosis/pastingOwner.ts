@@ -145,7 +145,7 @@ export class PastingOwner implements Belongings {
     if (refusal !== '') return refusal;
     if (NOT_SIMULATED.test(path)) return undefined;
     const { events, world } = this.site.site;
-    // The simulation has no snapshot of etcd for a next VM. The suite e2e/smallCluster replaces an only control plane.
+    // The simulation has no snapshot of etcd for a next VM. The suite e2e/machines replaces an only control plane.
     if (String(options['replace']) === 'c1' && world.machines.etcd.members.length === 1 && world.isApiUp())
       return void (await this.site.inProxmox(() => repair(this, ['c1'])));
     const flags = ['nodes', 'replace', 'set', 'from'].flatMap((key) =>

@@ -17,6 +17,7 @@ import { assertNoChange, SMALL, useCluster } from '../support/lab-suite';
 import { testNetwork } from '../support/network';
 import { REPOSITORY } from '../support/stack-files';
 import { testKubernetesUpgrade } from './cases/kubernetesUpgrade';
+import { testKilledSettings, testKilledUpgrade } from './cases/talosOnly';
 
 const PAGE = join(REPOSITORY, 'docs/config-changes.md');
 const BASE = 118;
@@ -111,17 +112,22 @@ describe('the changes of docs/config-changes.md that keep the VM', () => {
     assert.doesNotMatch(output, /unprotect|preview failed/);
   });
 
-  it('applies settings one node at a time while all machines run', async () => {
+  it('applies settings one node at a time, and another format of images, while all machines run', async () => {
     const groups = groupsWith(/^(applied to|at once on|no node changes)/);
     assert.ok(groups.flat().length >= 20, `expected at least 20 changes, found ${groups.flat().length}`);
+    let printed = '';
     for (const group of groups) {
       change(...group);
-      await undisturbed(() => engine.exits(0, 'up'));
+      setKey(engine, 'talos.imageFormat', 'qcow2');
+      await undisturbed(async () => (printed += await engine.exits(0, 'up')));
       await assertApplied(group);
     }
+    assert.match(printed, /recreated VM template template-/);
   });
 
+  testKilledSettings(engine);
   testKubernetesUpgrade(engine);
+  testKilledUpgrade(engine);
 
   describe('with an outage of its only etcd member', () => {
     before(() => void (unchanged = readFileSync(engine.stackFile, 'utf8')));

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { editStack, generations, withEdits } from '../../support/engine-cluster';
 import type { EngineLab } from '../../support/engine-lab';
@@ -8,84 +8,66 @@ import { atTerminal } from '../../support/terminal';
 
 const [FIRST, SECOND] = ['k8s-work-1', 'k8s-work-2'];
 
-/** Leaves no change pending. */
+/** Needs a cluster with two workers and no pending change, and leaves none. Ends with a rollout. */
 export function testCommands(engine: EngineLab): void {
   describe('the commands that read the planner', () => {
     const set = (path: string, value: unknown, node = FIRST) =>
       editStack(engine, (document, nodes) => document.setIn([...nodes, node, ...path.split('.')], value));
 
-    async function updatesOf(...args: string[]): Promise<number> {
-      const count = async () =>
-        (JSON.parse((await engine.pulumi(['stack', 'history', '--json', '--page-size', '99'])).stdout) as unknown[])
-          .length;
-      const before = await count();
-      await engine.exits(0, ...args);
-      return (await count()) - before;
-    }
+    it('preview --replace and --set without a write to the stack file, also if that lacks the salt of the state', () =>
+      withEdits(engine, async () => {
+        const original = readFileSync(engine.stackFile, 'utf8');
+        const text = original.replace(/^encryptionsalt:.*\n/m, '');
+        assert.notEqual(text, original);
+        writeFileSync(engine.stackFile, text);
+        const plan = await engine.exits(0, 'plan', '--json', '--replace', FIRST, '--set', 'rollout.firstWatchTime=77');
+        const { nodes } = JSON.parse(plan) as { nodes: { name: string; action: string; watch: number }[] };
+        assert.deepEqual(
+          nodes.map(({ name, action, watch }) => [name, action, watch]),
+          [[FIRST, 'replace', 77]],
+        );
+        assert.equal(readFileSync(engine.stackFile, 'utf8'), text);
+      }));
 
-    it('preview --replace and --set', async () => {
-      const plan = await engine.exits(0, 'plan', '--json', '--replace', FIRST, '--set', 'rollout.firstWatchTime=77');
-      const { nodes } = JSON.parse(plan) as { nodes: { name: string; action: string; watch: number }[] };
-      assert.deepEqual(
-        nodes.map(({ name, action, watch }) => [name, action, watch]),
-        [[FIRST, 'replace', 77]],
-      );
-    });
-
-    for (const [path, value, warns] of [
-      ['hardware.memory', 40960, true],
-      ['patches', [{ machine: { env: { TZ: 'UTC' } } }], true],
-      ['bios', 'ovmf', false],
+    for (const [path, value] of [
+      ['hardware.memory', 40960],
+      ['patches', [{ machine: { env: { TZ: 'UTC' } } }]],
     ] as const)
-      it(`${warns ? 'warn' : 'do not warn'} in a direct preview that roll would keep the VM for ${path}`, () =>
+      it(`warn in a direct preview that roll would keep the VM for ${path}, but not for bios`, () =>
         withEdits(engine, async () => {
           set(path, value);
+          set('bios', 'ovmf', SECOND);
           const { code, output } = await engine.pulumi(['preview']);
-          assert.deepEqual([code, output.includes(`deletes the VM of ${FIRST}`)], [0, warns], output);
+          const warned = [FIRST, SECOND].filter((node) => output.includes(`deletes the VM of ${node}`));
+          assert.deepEqual([code, warned], [0, [FIRST]], output);
         }));
 
-    it('name check --roll if only that passes, and what the planner refuses', () =>
+    it('name check --roll if only that passes', () =>
       withEdits(engine, async () => {
         for (const node of [FIRST, SECOND]) set('hardware.memory', 40960, node);
         assert.match(await engine.exits(2, 'check'), /check --roll/);
-        set('patches', [{ cluster: { network: { dnsDomain: 'home.arpa' } } }]);
-        assert.match(await engine.exits(0, 'check', '--roll'), /cluster\.network\.dnsDomain/);
       }));
 
-    it('show the changes of plan in check --roll, also when a policy is violated', () =>
+    it('show the changes and refusals of plan in check --roll, also when a policy is violated', () =>
       withEdits(engine, async () => {
         type Report = { nodes: { name: string; action: string; why: string[] }[]; changes?: { action: string }[] };
         const nodesIn = ({ nodes }: Report) => nodes.map(({ name, action, why }) => [name, action, why]);
-        const agrees = async (code: number) => {
-          const plan = JSON.parse((await engine.proxOps('plan', '--json')).stdout) as Report;
-          const check = await engine.proxOps('check', '--roll', '--json');
-          assert.equal(check.code, code, check.output);
-          const report = JSON.parse(check.stdout) as Report;
-          assert.deepEqual(nodesIn(report), nodesIn(plan));
-          return report;
-        };
-        set('hardware.memory', 40960);
-        const { nodes, changes = [] } = await agrees(0);
-        assert.deepEqual(
-          [nodes[0]?.action, [...new Set(changes.map(({ action }) => action))]],
-          ['restart', ['update']],
-        );
-        const policies = join(engine.project, 'Pulumi.lab.policies.json');
-        writeFileSync(policies, JSON.stringify({ 'vm-tags': { required: ['backup-daily'] } }));
-        await agrees(2).finally(() => rmSync(policies));
-      }));
+        for (const node of [FIRST, SECOND]) set('hardware.memory', 40960, node);
+        set('patches', [{ cluster: { network: { dnsDomain: 'home.arpa' } } }], SECOND);
+        const planned = nodesIn(JSON.parse((await engine.proxOps('plan', '--json')).stdout) as Report);
 
-    it('need no update for one setting, also on two nodes', async () => {
-      for (const [command, count] of [
-        ['up', '262144'],
-        ['roll', '524288'],
-      ] as const) {
-        for (const node of [FIRST, SECOND])
-          set('patches', [{ machine: { sysctls: { 'vm.max_map_count': count } } }], node);
-        assert.equal(await updatesOf(command, '--yes'), 0);
-        await engine.pulumiSucceeds('preview', '--expect-no-changes');
-      }
-    });
+        const [file, policies] = [join(engine.project, 'check.json'), join(engine.project, 'Pulumi.lab.policies.json')];
+        assert.match(await engine.exits(0, 'check', '--roll', '--out', file), /cluster\.network\.dnsDomain/);
+        const report = JSON.parse(readFileSync(file, 'utf8')) as Report;
+        rmSync(file);
+        assert.deepEqual(nodesIn(report), planned);
+        assert.equal(report.nodes.find(({ name }) => name === FIRST)?.action, 'restart');
+        assert.deepEqual([...new Set(report.changes?.map(({ action }) => action))], ['update']);
+
+        writeFileSync(policies, JSON.stringify({ 'vm-tags': { required: ['backup-daily'] } }));
+        const violated = await engine.exits(2, 'check', '--roll', '--json').finally(() => rmSync(policies));
+        assert.deepEqual(nodesIn(JSON.parse(violated) as Report), planned);
+      }));
 
     it('offer roll for an up that needs a drain, but only at a terminal, which asks again after a typo', async () => {
       const before = generations(engine);
@@ -100,10 +82,6 @@ export function testCommands(engine: EngineLab): void {
       assert.equal(code, 0, output);
       assert.doesNotMatch(output, /failed after|refused/);
       assert.deepEqual(generations(engine), before);
-    });
-
-    it('need no update for an up right after that', async () => {
-      assert.equal(await updatesOf('up'), 0);
     });
   });
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { setKey, withEdits } from '../../support/engine-cluster';
 import type { EngineLab } from '../../support/engine-lab';
@@ -22,8 +22,7 @@ export function testPending(engine: EngineLab): void {
       });
     }
 
-    it('end with 0 if nothing is, and with 1 if a node does not answer', async () => {
-      for (const command of ['status', 'plan']) await engine.exits(0, command, '--exit-code');
+    it('end with 1 if a node does not answer', async () => {
       engine.lab.faults.set('talos-unreachable', NODE);
       try {
         for (const command of ['status', 'plan'])
@@ -33,20 +32,18 @@ export function testPending(engine: EngineLab): void {
       }
     });
 
-    it('end with 7 after an edit, but only if they are asked to', () =>
+    it('end with 7 after an edit if they are asked to, and show a terminal each value once, before the preview', () =>
       withPatches(async () => {
         await engine.exits(0, 'status');
         await engine.exits(7, 'status', '--exit-code');
-        assert.ok((await engine.exits(7, 'plan', '--exit-code', '--json')).includes(VALUE));
-      }));
-
-    it('show a terminal each value once, before the preview, and the verdict last', () =>
-      withPatches(async () => {
         const place = { cwd: engine.project, env: { ...engine.lab.processEnvironment(), ...engine.environment } };
-        const plan = `${process.execPath} ${join(REPOSITORY, 'driver/bin/prox-ops.js')} plan`;
+        const file = join(engine.project, 'plan.json');
+        const plan = `${process.execPath} ${join(REPOSITORY, 'driver/bin/prox-ops.js')} plan --exit-code --out ${file}`;
         const { code, output } = await atTerminal(plan, place);
-        assert.deepEqual([code, output.split(VALUE).length - 1, output.includes(SECRET)], [0, 1, false], output);
+        assert.deepEqual([code, output.split(VALUE).length - 1, output.includes(SECRET)], [7, 1, false], output);
         assert.match(output, new RegExp(`${VALUE}[^]*┌[^]*nothing blocks the rollout\\.\\s*$`));
+        assert.ok(readFileSync(file, 'utf8').includes(VALUE));
+        rmSync(file);
       }));
 
     it('print a whole machine configuration without the secrets of the state and of patches', () =>
@@ -59,7 +56,7 @@ export function testPending(engine: EngineLab): void {
         }
       }));
 
-    it('find the talosctl that prox-ops has installed, which is not on PATH', async () => {
+    it('end with 0 if nothing is, with the talosctl that prox-ops has installed, which is not on PATH', async () => {
       const folders = (engine.lab.processEnvironment()['PATH'] ?? '').split(delimiter);
       const PATH = folders.filter((folder) => !existsSync(join(folder, 'talosctl'))).join(delimiter);
       const { code, output } = await engine.proxOpsWith({ PATH, PROX_OPS_TALOSCTL: '' }, 'status', '--exit-code');

@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parse } from 'yaml';
+import { nearExpiry } from '../../../driver/engine/access/expiry';
 import type { SecretAge } from '../../../driver/features/secrets/ages';
+import { ageCertificates, type Credentials, credentialsOf } from '../../support/aged-certificates';
 import { editStack, generations, powerCut } from '../../support/engine-cluster';
 import type { EngineLab } from '../../support/engine-lab';
 import { assertInvariants } from '../../support/invariants';
@@ -16,17 +18,11 @@ interface Ages {
   ages: (Omit<SecretAge, 'expires'> & { expires?: string })[];
 }
 
-interface Credentials {
-  talosconfig: string;
-  kubeconfig: string;
-}
-
 /** Needs a cluster without pending changes, and leaves it with another token. */
 export function testRotation(engine: EngineLab): void {
   describe('rotating client credentials and the Proxmox token', () => {
     let folder: string;
     let copy: string;
-    let given: Credentials;
 
     before(async () => {
       folder = mkdtempSync(join(tmpdir(), 'prox-ops-rotate-'));
@@ -38,20 +34,11 @@ export function testRotation(engine: EngineLab): void {
 
       const exported = await engine.proxOps('secrets', 'export', copy);
       assert.equal(exported.code, 0, exported.output);
-      given = await exportCredentials();
     });
 
     after(async () => {
       rmSync(folder, { recursive: true, force: true });
     });
-
-    /** The credentials in the stack's outputs. */
-    async function exportCredentials(): Promise<Credentials> {
-      const texts = { talosconfig: '', kubeconfig: '' };
-      for (const output of ['talosconfig', 'kubeconfig'] as const)
-        texts[output] = (await engine.pulumi(['stack', 'output', output, '--show-secrets'])).stdout;
-      return texts;
-    }
 
     async function ages(): Promise<Ages> {
       const { code, stdout, output } = await engine.proxOps('secrets', '--json');
@@ -84,11 +71,11 @@ export function testRotation(engine: EngineLab): void {
       code: number,
       message: RegExp,
     ) {
-      const before = await exportCredentials();
+      const before = await credentialsOf(engine);
       const found = await refused;
       assert.match(found.output, message);
       assert.equal(found.code, code, found.output);
-      assert.deepEqual(await exportCredentials(), before);
+      assert.deepEqual(await credentialsOf(engine), before);
     }
 
     async function assertNoSecretIn(output: string): Promise<void> {
@@ -122,32 +109,8 @@ export function testRotation(engine: EngineLab): void {
       faults.clear();
     });
 
-    it('creates new client certificates without touching a machine or the Talos secrets', async () => {
-      const [machines, before] = [generations(engine), await clientAges()];
-      const { code, output } = await engine.proxOps('secrets', 'rotate', '--yes', '--reason', 'ninety days');
-      assert.equal(code, 0, output);
-      for (const name of ['talosconfig', 'kubeconfig']) assert.match(output, new RegExp(`${name}.*revoked`));
-      await assertNoSecretIn(output);
-      const now = await exportCredentials();
-      for (const key of clientKeys(given)) assert.equal(clientKeys(now).includes(key), false);
-      await assertWorking(now);
-      // Old certificates cannot be revoked, as the output says.
-      await assertWorking(given);
-      const after = await clientAges();
-      assert.equal(after.length, 2);
-      assert.ok(
-        after.every((expires, index) => (expires ?? '') > (before[index] ?? '')),
-        `${after.join()} ${before.join()}`,
-      );
-      assert.deepEqual(generations(engine), machines);
-      const checked = await engine.proxOps('secrets', 'check', copy);
-      assert.equal(checked.code, 0, checked.output);
-      await assertNoChange(engine);
-      await assertInvariants(engine);
-    });
-
     it('resumes after a kill', async () => {
-      const before = await exportCredentials();
+      const before = await credentialsOf(engine);
       const state = () => readFileSync(join(engine.lab.directory.state, '.pulumi/stacks/prox-ops/lab.json'), 'utf8');
       const [unchanged, driver] = [state(), engine.begin('secrets', 'rotate', '--yes')];
       const finished = engine.finished(driver);
@@ -155,24 +118,24 @@ export function testRotation(engine: EngineLab): void {
       while (state() === unchanged && driver.exitCode === null) await sleep(20);
       powerCut(driver);
       await finished;
-      assert.deepEqual(await exportCredentials(), before);
+      assert.deepEqual(await credentialsOf(engine), before);
       const { code, output } = await engine.proxOps('secrets', 'rotate', '--yes');
       assert.equal(code, 0, output);
       assert.match(output, /interrupted/);
-      const now = await exportCredentials();
+      const now = await credentialsOf(engine);
       assert.notDeepEqual(now, before);
       await assertWorking(now);
       await assertInvariants(engine);
     });
 
-    describe('the Proxmox token', () => {
+    describe('with a new Proxmox token', () => {
       let file: string;
 
       before(() => {
         file = join(folder, 'token');
       });
 
-      it('is refused when Proxmox does not accept it, and never logged', async () => {
+      it('is refused when Proxmox does not accept the token, which is never logged', async () => {
         const unknown = 'root@pam!nobody=12345678-1234-1234-1234-123456789abc';
         writeFileSync(file, `${unknown}\n`, { mode: 0o600 });
         const refused = engine.proxOps('secrets', 'rotate', '--yes', '--proxmox-token', file);
@@ -206,28 +169,52 @@ export function testRotation(engine: EngineLab): void {
         return [(found?.days ?? 0) > 90, found?.due];
       }
 
-      it('is replaced with a valid one, after which the old one can be removed', async () => {
+      it('can be planned on day 340, when the certificates and the token are due', async () => {
+        await ageCertificates(engine, 340);
         await backdateToken('2026-01-01T00:00:00Z');
         assert.deepEqual(await tokenAge(), [true, true]);
+        const output = await engine.exits(0, 'plan', '--exit-code');
+        assert.match(output, /client certificates.*expire/);
+        assert.doesNotMatch(output, /changed since the first build|error/i);
+      });
+
+      it('replaces them without touching a machine or the Talos secrets, and the old token can be removed', async () => {
+        const [machines, before, given] = [generations(engine), await clientAges(), await credentialsOf(engine)];
         const { byHand } = engine.lab.parts.proxmox;
         const token = byHand.makeToken('root@pam!second');
         writeFileSync(file, `${token}\n`, { mode: 0o600 });
-        const { code, output } = await engine.proxOps('secrets', 'rotate', '--yes', '--proxmox-token', file);
-        assert.equal(code, 0, output);
+        const output = await engine.exits(0, 'secrets', 'rotate', '--yes', '--proxmox-token', file, '--reason', 'due');
+        for (const name of ['talosconfig', 'kubeconfig']) assert.match(output, new RegExp(`${name}.*revoked`));
         assert.match(output, /prox-ops@pve!lab/);
+        assert.doesNotMatch(output, /To renew them/);
         await assertNoSecretIn(output);
         assert.equal(readFileSync(engine.stackFile, 'utf8').includes(token.split('=')[1] ?? ''), false);
+
+        const now = await credentialsOf(engine);
+        assert.equal(nearExpiry(now), undefined);
+        for (const key of clientKeys(given)) assert.equal(clientKeys(now).includes(key), false);
+        await assertWorking(now);
+        // Old certificates cannot be revoked, as the output says.
+        await assertWorking(given);
+        const after = await clientAges();
+        assert.equal(after.length, 2);
+        assert.ok(
+          after.every((expires, index) => (expires ?? '') > (before[index] ?? '')),
+          `${after.join()} ${before.join()}`,
+        );
+        assert.deepEqual([generations(engine), await tokenAge()], [machines, [false, false]]);
+        await engine.exits(0, 'secrets', 'check', copy);
+
         byHand.removeToken('prox-ops@pve!lab');
         // verify fails in a project without a snapshot.
         await engine.exits(0, 'snapshot');
         await engine.exits(0, 'verify');
-
-        assert.deepEqual(await tokenAge(), [false, false]);
+        await assertNoChange(engine);
       });
 
-      it('works in a roll, like the new certificates', async () => {
+      it('leaves credentials that work in a roll', async () => {
         await engine.exits(0, 'roll', '--yes', '--replace', 'k8s-work-2');
-        await assertWorking(await exportCredentials());
+        await assertWorking(await credentialsOf(engine));
         await assertInvariants(engine);
       });
     });

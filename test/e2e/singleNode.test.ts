@@ -1,0 +1,23 @@
+import { setKey } from '../support/engine-cluster';
+import { useLab } from '../support/lab-suite';
+import { testCatchUp } from './cases/catchUp';
+import { testInventedTalos } from './cases/inventedTalos';
+import { testSecondYear } from './cases/secondYear';
+
+const BASE = 197;
+
+describe('a single node with Cilium and qcow2 images', () => {
+  const engine = useLab({ base: BASE, nodes: ['k8s-ctrl-1'] });
+
+  before(async () => {
+    setKey(engine, 'linstor', undefined);
+    setKey(engine, 'releases.a.talos', 'v1.13.9');
+    setKey(engine, 'talos.imageFormat', 'qcow2');
+    await engine.exits(0, 'up');
+  });
+
+  testSecondYear(engine);
+  testCatchUp(engine, BASE);
+});
+
+testInventedTalos();

@@ -112,17 +112,14 @@ describe('the changes of docs/config-changes.md that keep the VM', () => {
     assert.doesNotMatch(output, /unprotect|preview failed/);
   });
 
-  it('applies settings one node at a time, and another format of images, while all machines run', async () => {
+  it('applies settings one node at a time while all machines run', async () => {
     const groups = groupsWith(/^(applied to|at once on|no node changes)/);
     assert.ok(groups.flat().length >= 20, `expected at least 20 changes, found ${groups.flat().length}`);
-    let printed = '';
     for (const group of groups) {
       change(...group);
-      setKey(engine, 'talos.imageFormat', 'qcow2');
-      await undisturbed(async () => (printed += await engine.exits(0, 'up')));
+      await undisturbed(() => engine.exits(0, 'up'));
       await assertApplied(group);
     }
-    assert.match(printed, /recreated VM template template-/);
   });
 
   testKilledSettings(engine);

@@ -6,13 +6,12 @@ import { testSecondYear } from './cases/secondYear';
 
 const BASE = 197;
 
-describe('a single node with Cilium and qcow2 images', () => {
+describe('a single node with Cilium', () => {
   const engine = useLab({ base: BASE, nodes: ['k8s-ctrl-1'] });
 
   before(async () => {
     setKey(engine, 'linstor', undefined);
     setKey(engine, 'releases.a.talos', 'v1.13.9');
-    setKey(engine, 'talos.imageFormat', 'qcow2');
     await engine.exits(0, 'up');
   });
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { nearExpiry } from '../../../driver/engine/access/expiry';
 import { ageCertificates, credentialsOf } from '../../support/aged-certificates';
-import { generations, release, talosVersions } from '../../support/engine-cluster';
+import { generations, release, setKey, talosVersions } from '../../support/engine-cluster';
 import type { EngineLab } from '../../support/engine-lab';
 import { findingsOf } from '../../support/run-events';
 
@@ -12,6 +12,13 @@ const NODE = 'k8s-ctrl-1';
 /** Needs a single node with Talos 1.13 and no safety monitor. Leaves it with Talos 1.14, and no change pending. */
 export function testSecondYear(engine: EngineLab): void {
   describe('in its second year', () => {
+    it('keeps its VMs when its images become qcow2', async () => {
+      const before = generations(engine);
+      setKey(engine, 'talos.imageFormat', 'qcow2');
+      assert.match(await engine.exits(0, 'up'), /recreated VM template template-/);
+      assert.deepEqual(generations(engine), before);
+    });
+
     it('starts on day 370 after it was off, and then advises renewing its certificates', async () => {
       await engine.exits(0, 'shutdown', '--yes');
       await ageCertificates(engine, 370);

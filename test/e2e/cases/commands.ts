@@ -29,17 +29,16 @@ export function testCommands(engine: EngineLab): void {
         assert.equal(readFileSync(engine.stackFile, 'utf8'), text);
       }));
 
-    for (const [path, value] of [
-      ['hardware.memory', 40960],
-      ['patches', [{ machine: { env: { TZ: 'UTC' } } }]],
+    for (const [path, value, warns] of [
+      ['hardware.memory', 40960, true],
+      ['patches', [{ machine: { env: { TZ: 'UTC' } } }], true],
+      ['bios', 'ovmf', false],
     ] as const)
-      it(`warn in a direct preview that roll would keep the VM for ${path}, but not for bios`, () =>
+      it(`${warns ? 'warn' : 'do not warn'} in a direct preview that roll would keep the VM for ${path}`, () =>
         withEdits(engine, async () => {
           set(path, value);
-          set('bios', 'ovmf', SECOND);
           const { code, output } = await engine.pulumi(['preview']);
-          const warned = [FIRST, SECOND].filter((node) => output.includes(`deletes the VM of ${node}`));
-          assert.deepEqual([code, warned], [0, [FIRST]], output);
+          assert.deepEqual([code, output.includes(`deletes the VM of ${FIRST}`)], [0, warns], output);
         }));
 
     it('name check --roll if only that passes', () =>

@@ -1,6 +1,6 @@
 import { diskHolderName, keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
-import { startKeptVm, startStoppedVm } from '@prox-ops/operations/lifecycle/stoppedVm';
+import { startJoiningVm, startKeptVm, startStoppedVm } from '@prox-ops/operations/lifecycle/stoppedVm';
 import { hasPendingInstallation, runsNoneOf } from '@prox-ops/operations/methods/inPlace/bootEntry';
 import { lacksNewParts } from '@prox-ops/operations/methods/inPlace/otherForm';
 import { undoOf } from '@prox-ops/operations/methods/settings/revert';
@@ -226,9 +226,11 @@ export class Restorable implements ChangeMethod {
       await this.startVm('roll back', state, joined.node);
   }
 
-  /** Starts a new VM that has run, and was stopped before it joined. No update would do that. */
+  /** Starts a new VM that has run, and was stopped before it passed the health checks. No update would do that. */
   protected async startUnjoinedVm(node: NodeStage): Promise<void> {
     const { stage, state, vm, identity, joined, configuration } = node;
+    if (stage === 'joining' && joined)
+      await (await this.stepsFromState(state, joined.node)).withoutLease('join', startJoiningVm);
     const isUnjoined = stage === 'unjoined' || (stage === 'incomplete' && !joined);
     const isConfigured = configuration !== undefined && !configuration.pendingReplacement;
     const wasStarted = !awaitsDisk(node) && !vm?.initErrors?.length;

@@ -30,6 +30,15 @@ export async function startStoppedVm(step: Step): Promise<boolean> {
 export async function startKeptVm(step: Step): Promise<void> {
   if (!(await isStopped(step))) return;
   await start(step);
+  await waitForBoot(step);
+}
+
+/** The same for a new VM that was Ready before it stopped. The steps that are left of its replacement expect a running machine. */
+export async function startJoiningVm(step: Step): Promise<void> {
+  if (await startStoppedVm(step)) await waitForBoot(step);
+}
+
+async function waitForBoot(step: Step): Promise<void> {
   const look = (): Promise<PollResult<true>> =>
     step.session.talos
       .machineStatus(step.node.address)

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { BadDay } from '../../../simulation/histories/badDays/badDay';
+import { NO_TROUBLE } from '../../../simulation/process';
 
 const UPGRADE = { 'releases.a.talos': 'v1.12.5' };
 
@@ -57,4 +58,24 @@ describe('a VM that stops during a change that keeps it', () => {
     assert.ok(!starts.includes(vm.generation), printed);
     await day.followAdvice();
   });
+});
+
+describe('a new VM that stops after it has become Ready, and before its replacement ends', () => {
+  for (const [node, vmId] of Object.entries({ c2: 102, w2: 112 }))
+    it(`is started by the next roll (${node})`, async () => {
+      const day = await BadDay.start();
+      const { site, proxmox } = day.site;
+      site.world.trouble = ({ process }) => {
+        if (process.driver.phase !== `restore ${node}`) return NO_TROUBLE;
+        site.kill(process.driver, 'both');
+        return { answer: 'no' };
+      };
+      assert.equal((await day.run(`roll --replace ${node}`)).exitCode, 'killed');
+      site.world.trouble = () => NO_TROUBLE;
+      await day.site.byHand(node, { what: 'stop' });
+      const vm = proxmox.site.vms.find(vmId)!;
+      const { exitCode, printed } = await day.run('roll');
+      assert.deepEqual([exitCode, proxmox.site.vms.has(vm)], [0, true], printed);
+      assert.deepEqual([...day.site.flaws(), ...day.site.violations()], []);
+    });
 });

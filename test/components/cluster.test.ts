@@ -4,8 +4,7 @@ import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { planCluster, targetOf } from '../../config/plan';
 import { machinePatches } from '../../config/machines/machinePatches';
 import { withRunChoices } from '../../config/run/nodeChoices';
-import { phaseOf } from '../../driver/run/phases';
-import { phasesOf, SUBJECTS } from '../support/rollout-cluster';
+import { phaseOf, PHASES } from '../../driver/run/phases';
 import { configuration, Recording, TOKEN, type Registration } from './support/recording';
 
 /** The engine's event for the start of an operation. */
@@ -349,7 +348,10 @@ describe('the resources of the production cluster', () => {
     });
 
     it('I8 has only steps at which the kill and outage suites stop', () => {
-      for (const node of SUBJECTS) {
+      for (const node of ['k8s-ctrl-2', 'k8s-work-2']) {
+        const phases = PHASES.filter(
+          (phase) => node.startsWith('k8s-ctrl') || !['etcd leave', 'etcd join'].includes(phase),
+        );
         const own = recording.all.filter(
           ({ parent, name }) => parent === node && !/-(identity|data|data-size|guard)$/.test(name),
         );
@@ -361,10 +363,10 @@ describe('the resources of the production cluster', () => {
         const found = new Set(steps.flatMap((step) => step?.phase ?? []));
         assert.equal(steps.filter((step) => step === undefined).length, 1);
         assert.deepEqual(
-          phasesOf(node).filter((phase) => !found.has(phase)),
+          phases.filter((phase) => !found.has(phase)),
           [],
         );
-        assert.equal(found.size, phasesOf(node).length);
+        assert.equal(found.size, phases.length);
       }
     });
 

@@ -8,7 +8,7 @@ import { phaseOf } from '../support/run-events';
 
 const TEARDOWN = { PROX_OPS_TEARDOWN: 'prox-ops' };
 
-/** Each test continues with the cluster of the previous one. test/e2e/keptData.test.ts has the cases that the gate has no time for. */
+/** Each test continues with the cluster of the previous one. test/e2e/rollouts.test.ts has the cases that the gate has no time for. */
 describe('the guards against data loss, on the real engine', function () {
   const engine = useDataCluster(163);
 

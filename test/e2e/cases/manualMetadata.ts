@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Node } from '../../../operations/src/clients/kubernetesObjects';
-import { cordoned, generations, killAfter } from '../../support/engine-cluster';
+import { cordoned, generations } from '../../support/engine-cluster';
 import type { EngineLab } from '../../support/engine-lab';
+import { QUICK_ROLL, replacingVmOf } from '../../support/rollout-cluster';
 
 const TAINT = { key: 'dedicated', value: 'home', effect: 'PreferNoSchedule' };
 
@@ -25,26 +26,6 @@ export function testManualMetadata(engine: EngineLab, name: string): void {
     });
     const MANUAL = { label: 'true', annotation: 'in the attic', taint: TAINT };
 
-    /** Deletes the Node with its VM, as a cloud controller does. */
-    async function withCloudController(act: () => Promise<unknown>): Promise<void> {
-      const [before, deletions] = [await read(), [] as Promise<unknown>[]];
-      const stop = engine.lab.world.events.on('vm.deleted', (vm) => {
-        if (vm.name === name) deletions.push(kubectl('delete', 'node', name));
-      });
-      await act().finally(stop);
-      await Promise.all(deletions);
-      assert.notEqual((await read()).metadata.uid, before.metadata.uid);
-    }
-
-    async function replaceDirectly(): Promise<void> {
-      const before = generations(engine)[name];
-      const { deployment } = JSON.parse((await engine.pulumi(['stack', 'export'])).stdout);
-      const urns: string[] = deployment.resources.map(({ urn }: { urn: string }) => urn);
-      const vm = urns.find((urn) => urn.endsWith(`VmLegacy::${name}-vm`)) ?? assert.fail();
-      await engine.pulumiSucceeds('up', '--yes', '--skip-preview', '--replace', vm);
-      assert.notEqual(generations(engine)[name], before);
-    }
-
     before(async () => {
       writeFileSync(kubeconfig(), await engine.lab.parts.kubernetes.adminKubeconfig(), { mode: 0o600 });
       await kubectl('label', 'node', name, 'zigbee=true');
@@ -56,7 +37,7 @@ export function testManualMetadata(engine: EngineLab, name: string): void {
 
     it('stays in a replacement, because the Node outlives its VM', async () => {
       const before = await read();
-      await engine.exits(0, 'roll', '--yes', '--replace', name);
+      await engine.exits(0, ...QUICK_ROLL, '--replace', name);
       const node = await read();
       assert.equal(node.metadata.uid, before.metadata.uid);
       assert.deepEqual(shown(node), { ...MANUAL, ofController: 'true' });
@@ -67,18 +48,20 @@ export function testManualMetadata(engine: EngineLab, name: string): void {
     });
 
     it('comes back in a direct pulumi up if the Node is deleted, without the label of a controller', async () => {
-      await withCloudController(replaceDirectly);
-      assert.deepEqual(shown(await read()), { ...MANUAL, ofController: undefined });
-      assert.equal(await cordoned(engine, name), false);
-    });
-
-    it('comes back after a killed run if the Node is deleted', async () => {
-      await withCloudController(async () => {
-        await killAfter(engine, 'vm.deleted', 'roll', '--yes', '--replace', name);
-        await engine.exits(0, 'roll', '--yes');
+      const [before, machine, deletions] = [await read(), generations(engine)[name], [] as Promise<unknown>[]];
+      // A cloud controller deletes the Node with its VM.
+      const stop = engine.lab.world.events.on('vm.deleted', (vm) => {
+        if (vm.name === name) deletions.push(kubectl('delete', 'node', name));
       });
-      assert.deepEqual(shown(await read()), { ...MANUAL, ofController: undefined });
-      await engine.exits(0, 'health');
+      await engine
+        .pulumiSucceeds('up', '--yes', '--skip-preview', ...(await replacingVmOf(engine, name)))
+        .finally(stop);
+      await Promise.all(deletions);
+      const node = await read();
+      assert.notEqual(generations(engine)[name], machine);
+      assert.notEqual(node.metadata.uid, before.metadata.uid);
+      assert.deepEqual(shown(node), { ...MANUAL, ofController: undefined });
+      assert.equal(await cordoned(engine, name), false);
     });
   });
 }

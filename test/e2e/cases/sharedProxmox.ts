@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { planNewRelease } from '../../support/data-cluster';
-import { generations } from '../../support/engine-cluster';
+import { cordoned, dataDisk, generations } from '../../support/engine-cluster';
 import type { EngineLab } from '../../support/engine-lab';
 import { assertInvariants } from '../../support/invariants';
 import { assertBlocked } from '../../support/lab-suite';
+import { QUICK_ROLL, replacingVmOf } from '../../support/rollout-cluster';
+
+const [NODE, vmid] = ['k8s-work-2', 8005];
 
 interface Entry {
   type: string;
@@ -13,7 +15,10 @@ interface Entry {
   outputs?: Record<string, unknown>;
 }
 
-/** Gives k8s-work-2 the release of slot b. The lab's token has only the documented privileges. */
+/**
+ * Needs a cluster that matches its stack file, and a token with only the documented privileges. Replaces k8s-work-2, and leaves
+ * its VM in HA and in a pool.
+ */
 export function testSharedProxmox(engine: EngineLab): void {
   describe('on a Proxmox with HA, backups and another cluster', () => {
     async function exportState(): Promise<{ file: string; text: string }> {
@@ -43,10 +48,21 @@ export function testSharedProxmox(engine: EngineLab): void {
       assert.equal(imported.code, 0, imported.output);
     }
 
+    it('returns a node to service if Proxmox refuses to delete its VM after the shutdown', async () => {
+      const { byHand } = engine.lab.parts.proxmox;
+      const [before, { volid }] = [generations(engine), dataDisk(engine, NODE)];
+      const stop = engine.lab.world.events.on('vm.stopped', () => byHand.edit(vmid, { protection: '1' }));
+      const roll = await engine.proxOps(...QUICK_ROLL, '--replace', NODE).finally(stop);
+      assert.match(roll.output, /protection mode enabled/);
+      await engine.exits(0, 'abort');
+      byHand.edit(vmid, { protection: undefined });
+      assert.deepEqual([generations(engine), dataDisk(engine, NODE).volid], [before, volid]);
+      assert.equal(await cordoned(engine, NODE), false);
+      await engine.exits(0, 'health');
+    });
+
     it('deletes a VM without the disks of another cluster, and restores what the VM belonged to', async () => {
-      planNewRelease(engine, 'k8s-work-2');
       const { site } = engine.lab.parts.proxmox;
-      const vmid = site.vms.all().find(({ config }) => config.name === 'k8s-work-2')?.vmid ?? assert.fail();
       const disk = site.volumes.allocate({ storage: 'vms-ceph', host: 'odin', vmid, bytes: 2 ** 30 }).volid;
       site.memberships.ha = [{ sid: `vm:${vmid}`, type: 'vm', state: 'started' }];
       site.memberships.backup = [{ id: 'nightly', vmid: String(vmid) }];
@@ -54,16 +70,15 @@ export function testSharedProxmox(engine: EngineLab): void {
       site.pools.add('cluster', vmid);
       await restoreEarlierState();
 
-      assert.match(await engine.pulumiFails('preview'), /other disks/);
-      const missing = await assertBlocked(engine, 'privileges-missing', 'roll', '--yes', '--nodes', 'k8s-work-2');
+      assert.match(await engine.pulumiFails('preview', ...(await replacingVmOf(engine, NODE))), /other disks/);
+      const missing = await assertBlocked(engine, 'privileges-missing', ...QUICK_ROLL, '--replace', NODE);
       assert.match(missing, /Sys\.Console.*Pool\.Allocate/);
 
       const role = site.access.roles.get('ProxOps') ?? [];
       site.access.roles.set('ProxOps', [...role, 'Sys.Console', 'Pool.Allocate']);
       const before = generations(engine);
-      const roll = await engine.proxOps('roll', '--yes', '--nodes', 'k8s-work-2');
-      assert.equal(roll.code, 0, roll.output);
-      assert.notEqual(generations(engine)['k8s-work-2'], before['k8s-work-2']);
+      await engine.exits(0, 'roll', '--yes', '--replace', NODE);
+      assert.notEqual(generations(engine)[NODE], before[NODE]);
       assert.ok(site.volumes.find(disk, 'odin'), 'the disk of another cluster');
       const { ha, backup } = site.memberships;
       assert.deepEqual(

@@ -213,6 +213,21 @@ describe('a worker with a data disk that gets another place', () => {
     assert.equal(site.proxmox.site.vms.find(vmid), undefined);
   });
 
+  it('brings a template to a new host, and leaves only its data disk there when it is removed', async () => {
+    const onFrey = () => site.proxmox.site.vms.all().filter(({ host }) => host === 'frey');
+    assert.deepEqual([(await site.plan())?.nodes, onFrey()], [[], []]);
+    set('w4', { role: 'worker', vmId: 114, host: 'frey', address: '127.251.0.14' });
+    assert.deepEqual((await site.run(['roll'])).begun, ['w4']);
+    assert.ok(site.proxmox.running(114) && onFrey().some(({ config }) => config['template']));
+    set('w4', undefined);
+    await ops('roll');
+    assert.deepEqual(
+      onFrey().map(({ config }) => config['name']),
+      ['w4-data'],
+    );
+    await assertWhole();
+  });
+
   it('gets no new tag while its storage is disabled', async () => {
     await site.shell(['pvesm', 'set', 'ceph', '--disable', '1'], undefined);
     set('w3.tags', ['cellar']);

@@ -237,6 +237,14 @@ describe("an owner's cluster", () => {
       assert.deepEqual([await talosOf('w1'), (await site.nodes())['w1']?.host], ['v1.12.5', 'thor']);
     });
 
+    it('reboots it where it is', async () => {
+      const { boot } = (await site.nodes())['w1']!;
+      await ops('reboot', 'w1');
+      assert.notEqual((await site.nodes())['w1']?.boot, boot);
+      await site.byHand('w1', { what: 'migrate', host: 'odin' });
+      assert.deepEqual(await differing(), []);
+    });
+
     it('replaces it after a refresh and a migration back', async () => {
       await site.refresh();
       await site.byHand('w1', { what: 'migrate', host: 'odin' });

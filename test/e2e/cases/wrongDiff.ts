@@ -26,7 +26,6 @@ export function testWrongDiff(siteOf: () => LabHistory): void {
         const { code, output } = await cluster.proxOps(...QUICK_ROLL);
         delete cluster.engine.environment['PROX_OPS_PLUGIN_WRONG_DIFF'];
         site.text = text;
-        console.log(code, output); // PEEK
         assert.notEqual(code, 0, output);
         assert.match(output.replaceAll(/\s+/g, ' '), /lab-work-2 .*because this run has not planned to/);
         assert.equal(cluster.vm(NODE).generation, generation);

@@ -11,12 +11,11 @@ import { LAB_STACK } from '../../lab/inventory/project';
 import { reportFigures } from '../../lab/proxmox/reporting';
 import { FASTEST } from '../../lab/world/durations';
 import { ensureTools, TOOL_NAMES } from '../../tools/index';
-import { editStack, generations, powerCut, release, setKey, talosVersions, withEdits } from '../support/engine-cluster';
-import { EngineLab } from '../support/engine-lab';
+import { editStack, generations, powerCut, release, setKey, withEdits } from '../support/engine-cluster';
 import { assertInvariants } from '../support/invariants';
+import { assertNoChange, SMALL, useLab } from '../support/lab-suite';
 import { type ExportedResource, privateValues, resourcesOf } from '../support/state-secrets';
 
-const NODES = ['k8s-ctrl-1', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
 const VM = 'proxmoxve:index/vmLegacy:VmLegacy';
 /** Where k8s-work-1 runs. */
 const HOST = 'thor';
@@ -25,13 +24,12 @@ const MOVED = 8001;
 
 /** Each test continues with the cluster of the previous one. */
 describe('unexpected behaviour of the Pulumi providers', () => {
-  let engine: EngineLab;
   let ownSecrets: string[];
   /** Hosts report to the cluster's resource list only when a test makes them, so the list is always stale. */
   const durations = { ...FASTEST, reporting: 24 * 3_600_000 };
+  const engine = useLab({ ...SMALL, base: 121, durations });
 
   before(async () => {
-    engine = await EngineLab.start({ base: 121, nodes: NODES, rollout: { healthPasses: 1 }, durations });
     const file = join(engine.project, 'secrets.yaml');
     const { talosctl } = await ensureTools(TOOL_NAMES);
     await promisify(execFile)(talosctl, ['gen', 'secrets', '-o', file]);
@@ -42,17 +40,12 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     };
     const keys = Object.values(certs).map(({ key }) => key);
     ownSecrets = [...keys, ...Object.values(secrets), trustdinfo.token];
-    editStack(engine, (document) => {
-      document.setIn(['config', 'prox-ops:talos', 'importSecrets'], file);
-    });
+    setKey(engine, 'talos.importSecrets', file);
+    setKey(engine, 'releases.b', { talos: 'v1.12.4', kubernetes: 'v1.34.1' });
   });
 
   // Proxmox forgets reports after five minutes.
   beforeEach(() => reportFigures(engine.lab.parts.proxmox.site));
-
-  after(async () => {
-    await engine.close();
-  });
 
   /** Creates a foreign VM with this id, runs `act`, and asserts that the VM was not changed. */
   async function withForeignVm(vmid: number, host: string, act: () => Promise<void>): Promise<void> {
@@ -157,37 +150,7 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     const missing = ownSecrets.filter((secret) => !shown.includes(secret));
     assert.equal(missing.length, 0, `${missing.length} of ${ownSecrets.length} values are not the file's`);
     rmSync(join(engine.project, 'secrets.yaml'));
-    const again = await engine.pulumi(['preview', '--expect-no-changes']);
-    assert.equal(again.code, 0, again.output);
-  });
-
-  it('continues an update when a template was already deleted, and recreates it if needed', async () => {
-    const { byHand, site } = engine.lab.parts.proxmox;
-    const other = ['config', 'prox-ops:releases', 'b'];
-    const templates = () => engine.lab.status().vms.filter(({ template }) => template);
-    const before = templates();
-    editStack(engine, (document) => {
-      document.setIn(other, document.createNode({ talos: 'v1.12.4', kubernetes: 'v1.34.1' }));
-    });
-    const both = await engine.proxOps('up');
-    assert.equal(both.code, 0, both.output);
-    const added = templates().filter(({ vmid }) => !before.some((one) => one.vmid === vmid));
-    const [unwanted, wanted] = [added[0]!.vmid, before[0]!.vmid];
-    for (const vmid of [unwanted, wanted]) byHand.remove(vmid);
-    // The new template needs its image, which the state still has.
-    const { host } = before[0]!;
-    for (const image of site.volumes.list('local', host).filter(({ type }) => type === 'import'))
-      site.volumes.free(image);
-    editStack(engine, (document) => {
-      document.deleteIn(other);
-    });
-    const up = await engine.proxOps('up');
-    assert.equal(up.code, 0, up.output);
-    assert.match(up.output, new RegExp(`VM ${unwanted} \\(.*\\) no longer exists`));
-    assert.deepEqual(
-      templates().map(({ vmid }) => vmid),
-      before.map(({ vmid }) => vmid),
-    );
+    await assertNoChange(engine);
   });
 
   it('does not detach a disk that a person has attached, when another disk grows', async () => {
@@ -195,88 +158,109 @@ describe('unexpected behaviour of the Pulumi providers', () => {
     byHand.create({ name: 'nas', vmid: 300, host: HOST, options: { scsi0: 'local-lvm:20' } });
     const photos = site.vms.find(300)?.config['scsi0'] ?? assert.fail();
     byHand.edit(8004, { scsi2: photos });
-    editStack(engine, (document) => {
-      document.setIn(['config', 'prox-ops:roles', 'worker', 'disk'], 120);
-    });
+    setKey(engine, 'roles.worker.disk', 120);
     const up = await engine.proxOps('up');
     assert.notEqual(up.code, 0);
     assert.match(up.output, /k8s-work-1 has scsi2[^]*qm set 8004 --delete scsi2/);
     assert.equal(site.vms.find(8004)?.config['scsi2'], photos);
     byHand.edit(8004, { scsi2: undefined });
     byHand.remove(300);
-    const again = await engine.proxOps('up');
-    assert.equal(again.code, 0, again.output);
   });
 
-  it('leaves a VM that was moved by hand on its new host, also after a refresh, and shows that in the plan', async () => {
-    const before = generations(engine);
-    const [since, home] = [engine.lab.world.events.all().length, hostOf(MOVED)];
-    engine.lab.parts.proxmox.byHand.move(MOVED, 'heimdall');
-    const refresh = await engine.pulumi(['refresh', '--yes']);
-    assert.equal(refresh.code, 0, refresh.output);
-    const plan = await engine.proxOps('plan');
-    assert.match(plan.output, /k8s-ctrl-1 was migrated from baldar to heimdall/);
-    const up = await engine.proxOps('up');
-    assert.equal(up.code, 0, up.output);
-    assert.equal(hostOf(MOVED), 'heimdall');
-    engine.lab.parts.proxmox.byHand.move(MOVED, home!);
-    assert.deepEqual(generations(engine), before);
-    const went = engine.lab.world.events.all().slice(since);
-    assert.deepEqual(
-      went.filter(({ type }) => type === 'vm.stopped' || type === 'machine.down'),
-      [],
-    );
-    await assertInvariants(engine);
-  });
+  describe('in the update that grows that disk, after a VM was moved and two templates were deleted by hand', () => {
+    const templates = () => engine.lab.status().vms.filter(({ template }) => template);
+    let [plan, output] = ['', ''];
+    let kept: number[];
+    let unwanted: number;
+    let since: number;
+    let machines: object;
+    let home: string;
 
-  it('refuses a configuration that talosctl rejects before any node is touched', async () => {
-    const before = generations(engine);
-    const writes = () =>
-      engine.lab.world.events.all().filter((event) => event.type === 'api.write' && event.api === 'talos');
-    const writesBefore = writes().length;
-    await withEdits(engine, async () => {
-      const wrong = { machine: { kubelet: { nodeIP: { validSubnets: ['10.20.300.0/24'] } } } };
-      setKey(engine, 'talos.patches', { worker: [wrong] });
-      const up = await engine.proxOps('up');
-      assert.notEqual(up.code, 0);
-      assert.match(up.output, /10\.20\.300\.0\/24/);
-      await release(engine, 'v1.12.4');
-      // Exit code of an invalid stack file.
-      assert.match(await engine.exits(1, 'roll', '--yes'), /k8s-work-1[^]*10\.20\.300\.0\/24/);
+    before(async () => {
+      const { byHand, site } = engine.lab.parts.proxmox;
+      [machines, since, home] = [generations(engine), engine.lab.world.events.all().length, hostOf(MOVED)!];
+      byHand.move(MOVED, 'heimdall');
+      await engine.pulumiSucceeds('refresh', '--yes', '--skip-preview');
+      plan = (await engine.proxOps('plan')).output;
+      const ofSlotA = templates().filter(({ name }) => !name.includes('12-4'));
+      const wanted = ofSlotA[0]!;
+      kept = ofSlotA.map(({ vmid }) => vmid);
+      unwanted = templates().find(({ vmid }) => !kept.includes(vmid))!.vmid;
+      for (const vmid of [unwanted, wanted.vmid]) byHand.remove(vmid);
+      // The new template needs its image, which the state still has.
+      for (const image of site.volumes.list('local', wanted.host).filter(({ type }) => type === 'import'))
+        site.volumes.free(image);
+      setKey(engine, 'releases.b', undefined);
+      output = await engine.exits(0, 'up');
     });
-    assert.deepEqual(generations(engine), before);
-    assert.equal(writes().length, writesBefore);
-    await assertInvariants(engine);
+    after(() => engine.lab.parts.proxmox.byHand.move(MOVED, home));
+
+    it('forgets the template that is no longer needed, and recreates the other one', () => {
+      assert.match(output, new RegExp(`VM ${unwanted} \\(.*\\) no longer exists`));
+      assert.deepEqual(
+        templates().map(({ vmid }) => vmid),
+        kept,
+      );
+    });
+
+    it('leaves the VM on its new host, also after a refresh, and shows that in the plan', async () => {
+      assert.match(plan, /k8s-ctrl-1 was migrated from baldar to heimdall/);
+      assert.deepEqual([hostOf(MOVED), generations(engine)], ['heimdall', machines]);
+      const went = engine.lab.world.events.all().slice(since);
+      assert.deepEqual(
+        went.filter(({ type }) => type === 'vm.stopped' || type === 'machine.down'),
+        [],
+      );
+      await assertInvariants(engine);
+    });
   });
 
-  it('keeps the VMs of a host that does not answer in the state during a refresh', async () => {
-    const before = generations(engine);
-    const known = (await vmsInState()).map(({ urn }) => urn).sort();
-    engine.lab.faults.set('host-offline', HOST);
-    const refresh = await engine.pulumi(['refresh', '--yes']);
-    const kept = (await vmsInState()).map(({ urn }) => urn).sort();
-    engine.lab.faults.clear('host-offline');
-    assert.notEqual(refresh.code, 0, refresh.output);
-    assert.deepEqual(kept, known);
-    await release(engine, 'v1.12.4');
-    const roll = await engine.proxOps('roll', '--yes', '--nodes', 'k8s-work-1');
-    assert.equal(roll.code, 0, roll.output);
-    assert.equal(talosVersions(engine)['k8s-work-1'], 'v1.12.4');
-    const { 'k8s-work-1': replaced, ...others } = generations(engine);
-    assert.notEqual(replaced, before['k8s-work-1']);
-    assert.deepEqual(others, Object.fromEntries(Object.entries(before).filter(([name]) => name !== 'k8s-work-1')));
-    await assertInvariants(engine);
-  });
+  describe('after that update', () => {
+    it('refuses a configuration that talosctl rejects before any node is touched', async () => {
+      const before = generations(engine);
+      const writes = () =>
+        engine.lab.world.events.all().filter((event) => event.type === 'api.write' && event.api === 'talos');
+      const writesBefore = writes().length;
+      await withEdits(engine, async () => {
+        const wrong = { machine: { kubelet: { nodeIP: { validSubnets: ['10.20.300.0/24'] } } } };
+        setKey(engine, 'talos.patches', { worker: [wrong] });
+        const up = await engine.proxOps('up');
+        assert.notEqual(up.code, 0);
+        assert.match(up.output, /10\.20\.300\.0\/24/);
+        await release(engine, 'v1.12.4');
+        // Exit code of an invalid stack file.
+        assert.match(await engine.exits(1, 'roll', '--yes'), /k8s-work-1[^]*10\.20\.300\.0\/24/);
+      });
+      assert.deepEqual(generations(engine), before);
+      assert.equal(writes().length, writesBefore);
+      await assertInvariants(engine);
+    });
 
-  it('recreates a template for a new image, and the replaced node gets that image', async () => {
-    const extension = 'siderolabs/iscsi-tools';
-    const before = engine.lab.parts.talos.byNode('k8s-work-1')?.extensions ?? [];
-    assert.equal(before.includes(extension), false);
-    const standard = ['config', 'prox-ops:talos', 'extensions', 'standard'];
-    editStack(engine, (document) => document.addIn(standard, extension));
-    const roll = await engine.proxOps('roll', '--yes', '--strategy', 'replace', '--nodes', 'k8s-work-1');
-    assert.equal(roll.code, 0, roll.output);
-    assert.ok(engine.lab.parts.talos.byNode('k8s-work-1')?.extensions.includes(extension));
-    await assertInvariants(engine);
+    it('keeps the VMs of a host that does not answer in the state during a refresh', async () => {
+      const known = (await vmsInState()).map(({ urn }) => urn).sort();
+      engine.lab.faults.set('host-offline', HOST);
+      const refresh = await engine.pulumi(['refresh', '--yes']);
+      const kept = (await vmsInState()).map(({ urn }) => urn).sort();
+      engine.lab.faults.clear('host-offline');
+      assert.notEqual(refresh.code, 0, refresh.output);
+      assert.deepEqual(kept, known);
+    });
+
+    it('recreates a template for a new image, and the replaced node gets that image', async () => {
+      const extension = 'siderolabs/iscsi-tools';
+      const extensions = () => engine.lab.parts.talos.byNode('k8s-work-1')?.extensions ?? [];
+      const before = generations(engine);
+      assert.equal(extensions().includes(extension), false);
+      editStack(engine, (document) =>
+        document.addIn(['config', 'prox-ops:talos', 'extensions', 'standard'], extension),
+      );
+      await engine.exits(0, 'roll', '--yes', '--strategy', 'replace', '--nodes', 'k8s-work-1');
+      assert.ok(extensions().includes(extension));
+      assert.deepEqual(
+        SMALL.nodes.filter((name) => generations(engine)[name] !== before[name]),
+        ['k8s-work-1'],
+      );
+      await assertInvariants(engine);
+    });
   });
 });

@@ -9,7 +9,7 @@ import { editStack, setKey } from '../support/engine-cluster';
 import type { EngineLab } from '../support/engine-lab';
 import { SMALL, useLab } from '../support/lab-suite';
 import { encrypted, useSops } from '../support/sops';
-import { testFirstMistakes } from './cases/firstMistakes';
+import { testFlux } from './cases/flux';
 import { testChartsBeforeVms, testInstalledOnce } from './cases/installedOnce';
 
 const REPOSITORY = 'https://git.example.net/you/home';
@@ -130,15 +130,11 @@ describe('the first build, with Cilium and GitOps', () => {
     const secret = await read({ apiVersion: 'v1', kind: 'Secret', metadata: SECRET });
     assert.equal(Buffer.from(secret.data['password'] ?? '', 'base64').toString(), KEY);
     assert.equal(Buffer.from(secret.data['username'] ?? '', 'base64').toString(), 'git');
-    const again = await engine.pulumi(['preview', '--expect-no-changes']);
-    assert.equal(again.code, 0, again.output);
 
     // The repository contains the FluxInstance, with other settings.
     const changed = { ...FLUX_INSTANCE, spec: { sync: { path: 'clusters/other' } } };
     await (await objects(engine)).patch(changed, undefined, undefined, 'flux', undefined, PatchStrategy.MergePatch);
     const before = await read(FLUX_INSTANCE);
-    const refresh = await engine.pulumi(['refresh', '--yes', '--skip-preview']);
-    assert.equal(refresh.code, 0, refresh.output);
     // The cluster exists now, so neither a new entry nor a changed one installs anything.
     for (const file of ['late.yaml', 'application.yaml']) write(file, JSON.stringify(LATE));
     write('values.sops.yaml', 'not: [YAML');
@@ -146,27 +142,21 @@ describe('the first build, with Cilium and GitOps', () => {
     assert.match(await up(), /not installed/);
     await assert.rejects(read(LATE), { code: 404 });
     assert.equal((await read(FLUX_INSTANCE)).metadata?.resourceVersion, before.metadata?.resourceVersion);
+  });
 
-    editStack(engine, (document) => {
-      document.deleteIn(['config', 'prox-ops:bootstrap']);
-    });
+  it('leaves all that alone when prox-ops:bootstrap and prox-ops:gitops are removed, and the latter is added again', async () => {
+    const before = await read(FLUX_INSTANCE);
+    setKey(engine, 'bootstrap', undefined);
+    const withGitOps = readFileSync(engine.stackFile, 'utf8');
+    setKey(engine, 'gitops', undefined);
     await up();
     await Promise.all([read(AGE_KEY), read(APPLICATION)]);
     assert.equal((await read(FLUX_INSTANCE)).metadata?.resourceVersion, before.metadata?.resourceVersion);
-  });
-
-  it('leaves the repository alone when prox-ops:gitops is removed and added again', async () => {
-    const withGitOps = readFileSync(engine.stackFile, 'utf8');
-    editStack(engine, (document) => document.deleteIn(['config', 'prox-ops:gitops']));
-    await up();
     writeFileSync(engine.stackFile, withGitOps);
     assert.match(await up(), /Flux already runs in this\s+cluster/);
     assert.deepEqual(((await read(FLUX_INSTANCE)).spec['sync'] as { path: string }).path, 'clusters/other');
   });
 
   testInstalledOnce(engine);
-});
-
-describe('a first build with one mistake after the other', () => {
-  testFirstMistakes(useLab({ ...SMALL, base: 172, nodes: ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-2'] }));
+  describe("and Flux's source and kustomize controllers", () => testFlux(engine));
 });

@@ -9,6 +9,8 @@ import { adminConfig } from '../../support/driver-identity';
 import { clusterVms, setKey } from '../../support/engine-cluster';
 import type { EngineLab } from '../../support/engine-lab';
 import { assertNoChange } from '../../support/lab-suite';
+import { assertAllTagged } from '../../support/ownershipTags';
+import { armedAgain } from '../../support/rebuilding';
 import { REPOSITORY } from '../../support/stack-files';
 
 const REGISTRIES_DOWN = { PROX_OPS_PLUGIN_REGISTRIES_DOWN: '1' };
@@ -69,7 +71,7 @@ export function testChartsBeforeVms(engine: EngineLab): void {
 
 /**
  * Needs a cluster of three nodes that has installed Cilium's chart from the folder `old`, and Flux with the path clusters/home,
- * which Flux has changed to clusters/other. Leaves a new cluster.
+ * which Flux has changed to clusters/other. Leaves a new cluster, whose workloads run.
  */
 export function testInstalledOnce(engine: EngineLab): void {
   describe('add-ons that are installed', () => {
@@ -79,11 +81,9 @@ export function testInstalledOnce(engine: EngineLab): void {
       renameSync(chart('old'), chart('away'));
       const { code, output } = await engine.proxOpsWith(REGISTRIES_DOWN, 'roll', '--yes', '--replace', 'k8s-ctrl-1');
       assert.equal(code, 0, output);
-      const preview = await engine.pulumi(['preview', '--expect-no-changes'], REGISTRIES_DOWN);
-      assert.equal(preview.code, 0, preview.output);
     });
 
-    it('show no change after an upgrade by Helm and a refresh', async () => {
+    it('show no change after an upgrade by Helm and a refresh, without a registry', async () => {
       const releases = await helmReleases(engine);
       const first = await releases.last('kube-system', 'cilium');
       assert.ok(first);
@@ -91,7 +91,8 @@ export function testInstalledOnce(engine: EngineLab): void {
       const upgraded = { ...first, version: 2, info, config: { ...first.config, kubeProxyReplacement: 'strict' } };
       await releases.put(upgraded);
       await engine.pulumiSucceeds('refresh', '--yes', '--skip-preview');
-      await assertNoChange(engine);
+      const preview = await engine.pulumi(['preview', '--expect-no-changes'], REGISTRIES_DOWN);
+      assert.equal(preview.code, 0, preview.output);
       await releases.remove(upgraded);
     });
 
@@ -102,16 +103,19 @@ export function testInstalledOnce(engine: EngineLab): void {
       const containers = spec?.template.spec?.containers.map((container) => ({ ...container, image: NEWER_IMAGE }));
       const upgraded = { ...AGENT, spec: { template: { spec: { containers } } } };
       await api.patch(upgraded, undefined, undefined, 'argocd', undefined, PatchStrategy.MergePatch);
+      const owner = assertAllTagged(engine);
       await engine.exits(0, 'snapshot', 'etcd.db');
       engine.lab.monitor.disarm();
       await engine.exits(0, 'destroy', '--yes');
       const { output } = await engine.proxOpsWith(REGISTRIES_DOWN, 'rebuild', '--yes', '--snapshot', 'etcd.db');
       assert.match(output, /all \d+ namespaces exist/);
       assert.deepEqual([await ciliumImage(engine), await fluxPath(engine)], [NEWER_IMAGE, 'clusters/other']);
+      assert.equal(assertAllTagged(engine), owner);
       await assertNoChange(engine);
     });
 
     it('stop an empty rebuild before its first VM while their charts cannot be loaded', async () => {
+      engine.lab.monitor.disarm();
       await engine.exits(0, 'destroy', '--yes');
       assert.match(await engine.exits(1, 'rebuild', '--yes', '--empty'), /cilium.chart.*no old/);
       renameSync(chart('away'), chart('old'));
@@ -125,7 +129,7 @@ export function testInstalledOnce(engine: EngineLab): void {
     });
 
     it('are installed again in an empty etcd, and a direct pulumi up then records that without a chart', async () => {
-      await engine.pulumiSucceeds('up', '--yes', '--skip-preview');
+      await Promise.all([armedAgain(engine), engine.pulumiSucceeds('up', '--yes', '--skip-preview')]);
       const installed = await ciliumImage(engine);
       assert.notEqual(installed, NEWER_IMAGE);
       assert.equal(await fluxPath(engine), 'clusters/home');

@@ -1,4 +1,4 @@
-// Flux's source and kustomize controllers, for test/e2e/flux.test.ts.
+// Flux's source and kustomize controllers, for test/e2e/cases/flux.ts.
 module prox-ops.local/test/flux
 
 go 1.27.0

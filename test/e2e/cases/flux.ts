@@ -7,18 +7,18 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type KubernetesObject, KubernetesObjectApi } from '@kubernetes/client-node';
 import { parse } from 'yaml';
-import { git } from '../support/actionsRunner';
-import { adminConfig } from '../support/driver-identity';
-import { runUntil } from '../support/engine-cluster';
-import { EngineLab } from '../support/engine-lab';
-import { applyTo, buildFlux, startFlux } from '../support/flux/controllers';
-import { uploadPack } from '../support/gitServer';
-import { assertInvariants } from '../support/invariants';
-import { armedAgain, buildCluster } from '../support/rebuilding';
-import { phaseOf, untilEvent } from '../support/run-events';
-import { REPOSITORY } from '../support/stack-files';
+import { git } from '../../support/actionsRunner';
+import { adminConfig } from '../../support/driver-identity';
+import { clusterVms, runUntil, setKey } from '../../support/engine-cluster';
+import type { EngineLab } from '../../support/engine-lab';
+import { applyTo, buildFlux, startFlux } from '../../support/flux/controllers';
+import { uploadPack } from '../../support/gitServer';
+import { assertInvariants } from '../../support/invariants';
+import { armedAgain, buildCluster } from '../../support/rebuilding';
+import { phaseOf, untilEvent } from '../../support/run-events';
+import { REPOSITORY } from '../../support/stack-files';
 
-const [CONTROL_PLANE, WORKER] = ['k8s-ctrl-1', 'k8s-work-1'];
+const WORKER = 'k8s-work-1';
 const NAMESPACE = 'flux-system';
 const MANUAL = readFileSync(join(REPOSITORY, 'docs/automation.md'), 'utf8');
 const GATE = parse(/```yaml\n(spec:\n[^`]*healthCheckExprs[^`]*)```/.exec(MANUAL)?.[1] ?? '').spec;
@@ -51,10 +51,11 @@ const marker = (name: string, namespace = 'default') => ({
   metadata: { name, namespace },
 });
 
-/** Each test continues the one before. Each Kustomization applies a ConfigMap with the version of the repository. */
-describe("Flux's source and kustomize controllers", function () {
-  this.timeout(1_800_000);
-  let engine: EngineLab;
+/**
+ * Needs a small lab with `ownGitOps`, which is empty or has a cluster that has never had a rollout. Leaves a new cluster. Each test
+ * continues the one before. Each Kustomization applies a ConfigMap with the version of the repository.
+ */
+export function testFlux(engine: EngineLab): void {
   let objects: KubernetesObjectApi;
   let repository: string;
   let server: Server;
@@ -111,9 +112,11 @@ describe("Flux's source and kustomize controllers", function () {
 
   before(async () => {
     await buildFlux();
-    const rollout = { healthPasses: 1, suspendFlux: ['suspended'] };
-    const nodes = [CONTROL_PLANE, WORKER, 'k8s-work-2'];
-    engine = await EngineLab.start({ base: 199, nodes, rollout, linstor: { placeCount: 1 }, ownGitOps: true });
+    setKey(engine, 'gitops', undefined);
+    setKey(engine, 'cilium.chart', 'lab/charts/cilium');
+    for (const key of ['healthTimeout', 'healthTries']) setKey(engine, `rollout.${key}`, undefined);
+    setKey(engine, 'rollout.suspendFlux', ['suspended']);
+    if (clusterVms(engine).length === 0) await buildCluster(engine, 'up');
     repository = join(dirname(engine.project), 'home');
     git(dirname(repository), 'init', '--quiet', '--initial-branch', 'main', repository);
     commit('1');
@@ -124,11 +127,9 @@ describe("Flux's source and kustomize controllers", function () {
   after(async () => {
     await stopFlux?.();
     server?.close().closeAllConnections();
-    await engine?.close();
   });
 
   it('open the gate of a cluster that has never had a rollout', async () => {
-    await buildCluster(engine, 'up');
     await installFlux();
     await becomes(() => versionOf('gated'), '1');
     const health = await engine.proxOps('health', '--wait');
@@ -168,4 +169,4 @@ describe("Flux's source and kustomize controllers", function () {
     assert.equal(code, 0, output);
     assert.equal(await versionOf('gated'), '3');
   });
-});
+}

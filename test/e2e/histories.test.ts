@@ -1,31 +1,34 @@
 import assert from 'node:assert/strict';
 import { RELEASES } from '../compat/releases';
-import { historyOf } from '../simulation/histories/draw';
-import { edited } from '../simulation/histories/edits';
+import { historyOf, type Step } from '../simulation/histories/draw';
+import { edited, StackView } from '../simulation/histories/edits';
 import { Owner } from '../simulation/histories/owner';
 import { LabHistory } from '../support/labHistory';
+import { testEarlierRollouts } from './cases/earlierRollouts';
 
-/** `PROX_OPS_HISTORY=SEED,STEPS[,CONTROL_PLANES[,current]]` lives through another history. */
-const [seed = '1', steps = '4', controlPlanes = '1', builtBy] = process.env['PROX_OPS_HISTORY']?.split(',') ?? [];
+/** `PROX_OPS_HISTORY=SEED,STEPS[,CONTROL_PLANES[,current]]` lives through a drawn history instead. */
+const [seed, steps = '4', controlPlanes = '1', builtBy] = process.env['PROX_OPS_HISTORY']?.split(',') ?? [];
+const EXTENSIONS = ['siderolabs/iscsi-tools', 'siderolabs/qemu-guest-agent'];
 
-describe(`the history ${seed}, on a cluster that ${builtBy ? 'this' : 'the last'} release has built`, function () {
-  this.bail(true);
-  let site: LabHistory;
+let site: LabHistory;
+
+function useSite(...how: Parameters<typeof LabHistory.start>): void {
+  before(async () => (site = await LabHistory.start(...how)));
+  after(() => site?.cluster.engine.close());
+}
+
+function testHistory(history: Step[]): void {
   let owner: Owner;
   let story: string[] = [];
 
-  before(async () => {
-    site = await LabHistory.start(builtBy ? 'current' : 'earlier', 233, Number(controlPlanes));
-    owner = new Owner(site, (line) => story.push(line));
-  });
+  before(() => (owner = new Owner(site, (line) => story.push(line))));
   afterEach(() => {
     for (const line of story.slice(1)) console.log(`        ${line}`);
     story = [];
   });
-  after(() => site?.cluster.engine.close());
 
   // `Owner` asserts I13 to I15 in each step.
-  for (const [index, step] of historyOf(Number(seed), Number(steps), true).entries())
+  for (const [index, step] of history.entries())
     it(`reaches no dead end in step ${index + 1}: ${step.does}`, () => owner.take(step));
 
   it('ends with a cluster that passes verify', async () => {
@@ -40,36 +43,45 @@ describe(`the history ${seed}, on a cluster that ${builtBy ? 'this' : 'the last'
     await site.cluster.succeeds('verify');
     assert.deepEqual(site.violations(), []);
   });
-});
+}
 
-if (!process.env['PROX_OPS_HISTORY'])
-  describe('a cluster that release 0.5.0 has built', function () {
+if (seed)
+  describe(`the history ${seed}, on a cluster that ${builtBy ? 'this' : 'the last'} release has built`, function () {
     this.bail(true);
-    let site: LabHistory;
+    useSite(builtBy ? 'current' : 'earlier', 233, Number(controlPlanes));
+    testHistory(historyOf(Number(seed), Number(steps), true));
+  });
+else
+  describe('a cluster that release 0.6.0 has built', function () {
+    this.timeout(1_200_000);
+    useSite('earlier', 233, 1, RELEASES['0.6.0']);
 
-    before(async () => (site = await LabHistory.start('earlier', 233, 1, RELEASES['0.5.0'])));
-    after(() => site?.cluster.engine.close());
+    describe('and rolled', () => testEarlierRollouts(() => site));
 
-    const earlier = async (...args: string[]) => {
-      site.cluster.install('earlier');
-      return site.cluster.proxOps(...args).finally(() => site.cluster.install('current'));
-    };
+    describe('after a removed worker, releases in both slots and a new extension', () => {
+      let holder: number;
 
-    it('is stuck with that release after a removed worker, two releases and a new extension', async () => {
-      site.text = edited(site.text, [{ key: 'nodes.lab-work-2', value: undefined }]);
-      await earlier('release', 'v1.12.5');
-      assert.match((await earlier('roll', '--yes')).output, /lab-work-2-\w+'\s+will be destroyed/);
-      site.cluster.set(['talos', 'extensions', 'standard'], ['siderolabs/iscsi-tools', 'siderolabs/qemu-guest-agent']);
-      await earlier('release', 'v1.12.6');
-      assert.match((await earlier('roll', '--yes')).output, /could not be prepared[^]*will be destroyed/);
-    });
+      before(() => {
+        holder = 1_000_000 + new StackView(site.text).nodes['lab-work-2']!.vmId;
+        site.text = edited(site.text, [
+          { key: 'nodes.lab-work-2', value: undefined },
+          { key: 'releases.b', value: { talos: 'v1.12.5', kubernetes: 'v1.34.1' } },
+          { key: 'releases.a.talos', value: 'v1.12.6' },
+          { key: 'talos.extensions.standard', value: EXTENSIONS },
+        ]);
+      });
 
-    it('gets out with a plain roll', async () => {
-      await site.cluster.succeeds('roll', '--yes');
-      assert.deepEqual((await site.status()).differences, []);
-      assert.deepEqual(
-        Object.entries(await site.nodes()).map(([name, { talos }]) => `${name} ${talos}`),
-        ['lab-ctrl-1 v1.12.6', 'lab-work-1 v1.12.6'],
-      );
+      testHistory([
+        { does: 'killed run', seed: 613883269 },
+        { does: 'whole run', seed: 1 },
+        { does: 'by hand', what: 'migrate', seed: 914391992 },
+        { does: 'settle', seed: 1413322650 },
+      ]);
+
+      it('has kept the moved data disk of that worker', () => {
+        const { vms, volumes } = site.cluster.engine.lab.parts.proxmox.site;
+        const { host, config } = vms.find(holder) ?? assert.fail('no holder');
+        assert.equal(volumes.get(String(config['unused0']), host).content.state['photos'], 'lab-work-2');
+      });
     });
   });

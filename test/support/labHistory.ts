@@ -29,7 +29,7 @@ export class LabHistory implements HistorySite {
   private readonly marked = new Set<string>();
   private runs = 0;
 
-  private constructor(readonly cluster: EarlierCluster) {}
+  constructor(readonly cluster: EarlierCluster) {}
 
   /** @param builtBy the release that builds the cluster. The current one takes over. */
   static async start(

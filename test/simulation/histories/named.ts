@@ -395,6 +395,18 @@ export const NAMED: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'local-lvm' },
   ],
+  'a migrated VM, a killed run, and a minor release in a partial run': [
+    [
+      { does: 'by hand', what: 'migrate', seed: 914391992 },
+      { does: 'edit', kinds: ['merged release', 'memory'], seed: 331771481 },
+      { does: 'take back', seed: 847438528 },
+      { does: 'killed run', seed: 613883269 },
+      { does: 'edit', kinds: ['Talos minor'], seed: 1267836750 },
+      { does: 'partial run', seed: 441243007 },
+      { does: 'settle', seed: 1413322650 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
   ...NAMED_ADOPTED,
   ...NAMED_WAYS_OUT,
 };

@@ -62,6 +62,15 @@ describe('the templates of a new release', () => {
       assert.deepEqual([begun, probed], [[], nodes]);
     });
 
+  it('replace those of both slots in one run that also removes a worker and adds an extension', async () => {
+    set('nodes.w4', undefined);
+    set('releases.b.talos', 'v1.12.5');
+    set('talos.extensions.standard', ['siderolabs/drbd', 'siderolabs/iscsi-tools']);
+    await assertFinishes();
+    const nodes = await history.nodes();
+    assert.deepEqual(['w4' in nodes, ...new Set(Object.values(nodes).map(({ talos }) => talos))], [false, 'v1.12.8']);
+  });
+
   it('come first if the upgrade needs their new schematic', async () => {
     set('talos.extensions.standard', ['siderolabs/drbd', 'siderolabs/qemu-guest-agent', 'siderolabs/iscsi-tools']);
     set('rollout.strategy', 'in-place');

@@ -43,6 +43,15 @@ describe('tags that were changed in Proxmox', () => {
     assert.equal((await site.run(['roll', '--replace', 'w2'])).exitCode, 0);
   });
 
+  it('let a dead node without an ownership tag be replaced, with a warning that nothing proves whose VM it is', async () => {
+    const before = await retag(/^w2$/, (tags) => tags.replace(/owner-[\w-]+;/, ''));
+    await site.byHand('w2', { what: 'stop' });
+    const { exitCode, output } = await site.run(['roll', '--replace', 'w2']);
+    assert.deepEqual([exitCode, vmNamed(/^w2$/).config['tags']], [0, before], output);
+    const warnings = site.site.events.flatMap((event) => (event.type === 'preflight' ? event.warnings : []));
+    assert.match(JSON.stringify(warnings), /Nothing proves that VM 112 belongs to this cluster/);
+  });
+
   it('are reported for a template that has lost its ownership tag, long before it is deleted', async () => {
     const before = await retag(/^talos-/, (tags) => tags.replace(/owner-[\w-]+;/, ''));
     assert.match(await repair(), /template \d+ .* has lost its ownership tag/);

@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict';
-import { encryptedVolume, luks } from '../support/encryption';
-import { editStack, generations } from '../support/engine-cluster';
-import { EarlierCluster, WORKERS } from '../compat/earlierCluster';
-import { RELEASES } from '../compat/releases';
+import { type EarlierCluster, SKIP_POLICIES, WORKERS } from '../../compat/earlierCluster';
+import { encryptedVolume, luks } from '../../support/encryption';
+import { generations, setKey } from '../../support/engine-cluster';
+import { assertAllTagged, ownershipTags } from '../../support/ownershipTags';
 
 const CONTROL = 'lab-ctrl-1';
 const [UNDONE, OLDER_FORM, ...UNUSED] = WORKERS;
-const TOMORROW = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10);
-const FAST = ['--yes', '--skip-policies', `${TOMORROW}: other tests check them`];
+const FAST = ['--yes', ...SKIP_POLICIES];
 const ENCRYPTED = [encryptedVolume('STATE'), encryptedVolume('EPHEMERAL')];
 const PHOTOS = {
   apiVersion: 'v1alpha1',
@@ -16,9 +15,11 @@ const PHOTOS = {
   provisioning: { diskSelector: { match: '!system_disk' }, minSize: '1GB' },
 };
 
-// Each test continues where the one before has ended.
-describe('a cluster in which release 0.4.0 has turned on encryption for every node', function () {
-  this.timeout(1_200_000);
+/**
+ * Needs an empty lab with release 0.4.0, which builds a control plane and two workers, and turns on encryption for each. Leaves
+ * that cluster healthy, with the current release and with unused templates of Talos v1.12.5 in slot b.
+ */
+export function testUnbootable(lab: () => EarlierCluster): void {
   let cluster: EarlierCluster;
 
   const patch = (node: string, ...patches: object[]): void => cluster.set(['nodes', node, 'patches'], patches);
@@ -26,10 +27,10 @@ describe('a cluster in which release 0.4.0 has turned on encryption for every no
     cluster.engine.lab.world.events.all().filter(({ type }) => type === 'machine.down').length;
 
   before(async () => {
-    cluster = await EarlierCluster.start(RELEASES['0.4.0']);
+    cluster = lab();
     cluster.install('earlier');
     await cluster.describe();
-    editStack(cluster.engine, (document, nodes) => UNUSED.forEach((name) => document.deleteIn([...nodes, name])));
+    for (const name of UNUSED) setKey(cluster.engine, `nodes.${name}`, undefined);
     cluster.set(['rollout'], { healthPasses: 1, watchTime: 0, firstWatchTime: 0 });
     patch(UNDONE, PHOTOS);
     await cluster.succeeds('up', ...FAST);
@@ -38,9 +39,12 @@ describe('a cluster in which release 0.4.0 has turned on encryption for every no
     patch(UNDONE, ...ENCRYPTED, { ...PHOTOS, filesystem: { type: 'ext4' } });
     patch(OLDER_FORM, { machine: { systemDiskEncryption: { state: luks() } } });
     await cluster.succeeds('roll', ...FAST);
+    assert.deepEqual(
+      ownershipTags(cluster.engine).flatMap(({ tags }) => tags),
+      [],
+    );
     cluster.install('current');
   });
-  after(() => cluster?.engine.close());
 
   async function says(exitCode: number, args: string[], ...patterns: RegExp[]): Promise<void> {
     const { code, output } = await cluster.proxOps(...args);
@@ -66,19 +70,22 @@ describe('a cluster in which release 0.4.0 has turned on encryption for every no
     assert.equal(stops(), before);
   });
 
-  it('saves a node with a new VM, also its only control plane', async () => {
-    const before = generations(cluster.engine);
-    for (const node of [OLDER_FORM, CONTROL]) {
-      await cluster.succeeds('roll', '--replace', node, ...FAST);
-      assert.notEqual(generations(cluster.engine)[node], before[node]);
-    }
+  it('saves a node without a boot when the change is undone, and tags all VMs, templates and holders meanwhile', async () => {
+    const before = [stops(), generations(cluster.engine)];
+    patch(UNDONE, PHOTOS);
+    cluster.set(['releases', 'b'], { talos: 'v1.12.5', kubernetes: 'v1.34.1' });
+    await cluster.succeeds('up', ...FAST);
+    assert.deepEqual([stops(), generations(cluster.engine)], before);
+    assertAllTagged(cluster.engine);
+    const { code, output } = await cluster.pulumi('preview', '--expect-no-changes');
+    assert.equal(code, 0, output);
   });
 
-  it('saves a node without a boot when the change is undone', async () => {
-    const before = stops();
-    patch(UNDONE, PHOTOS);
-    await cluster.succeeds('up', ...FAST);
-    assert.equal(stops(), before);
+  it('saves a node with a new VM, also its only control plane, and tags that VM', async () => {
+    const before = generations(cluster.engine);
+    await cluster.succeeds('roll', '--replace', OLDER_FORM, CONTROL, ...FAST);
+    for (const node of [OLDER_FORM, CONTROL]) assert.notEqual(generations(cluster.engine)[node], before[node]);
+    assertAllTagged(cluster.engine);
   });
 
   it('is then healthy after all machines were off', async () => {
@@ -86,4 +93,4 @@ describe('a cluster in which release 0.4.0 has turned on encryption for every no
     await cluster.succeeds('start');
     await cluster.succeeds('health', '--wait');
   });
-});
+}

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { cpSync, renameSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { parseMachineConfiguration } from '@prox-ops/operations/clients/talosOutput';
 import { parseAllDocuments } from 'yaml';
-import { type EarlierCluster, SAVED } from '../../compat/earlierCluster';
+import { savedAccess } from '../../../config/run/savedAccess';
+import type { EarlierCluster } from '../../compat/earlierCluster';
 import { eventually } from '../../real/harness';
 import {
   clusterVms,
@@ -38,7 +38,7 @@ export function testDeletions(cluster: () => EarlierCluster): void {
 
   const qm = (...words: (string | number)[]) => engine.lab.parts.proxmox.console.run(['qm', ...words.map(String)]);
   const vms = () => engine.lab.parts.proxmox.site.vms.all();
-  const state = () => join(engine.project, SAVED, 'state');
+  const state = () => savedAccess(engine.project, 'lab').state;
 
   function worker(vmId: number, address: string): object {
     const { host } = clusterVms(engine).find(({ name }) => name === WORKER)!;

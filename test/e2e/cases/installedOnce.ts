@@ -10,7 +10,7 @@ import { clusterVms, setKey } from '../../support/engine-cluster';
 import type { EngineLab } from '../../support/engine-lab';
 import { assertNoChange } from '../../support/lab-suite';
 import { assertAllTagged } from '../../support/ownershipTags';
-import { armedAgain } from '../../support/rebuilding';
+import { armedAgain, loseDataDisks, recreateVolumes } from '../../support/rebuilding';
 import { REPOSITORY } from '../../support/stack-files';
 
 const REGISTRIES_DOWN = { PROX_OPS_PLUGIN_REGISTRIES_DOWN: '1' };
@@ -129,7 +129,12 @@ export function testInstalledOnce(engine: EngineLab): void {
     });
 
     it('are installed again in an empty etcd, and a direct pulumi up then records that without a chart', async () => {
-      await Promise.all([armedAgain(engine), engine.pulumiSucceeds('up', '--yes', '--skip-preview')]);
+      // A direct update gives no existing data disk to an empty etcd.
+      loseDataDisks(engine, ['k8s-work-1', 'k8s-work-2']);
+      const armed = armedAgain(engine);
+      await engine.pulumiSucceeds('up', '--yes', '--skip-preview');
+      await recreateVolumes(engine);
+      await armed;
       const installed = await ciliumImage(engine);
       assert.notEqual(installed, NEWER_IMAGE);
       assert.equal(await fluxPath(engine), 'clusters/home');

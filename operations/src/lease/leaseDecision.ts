@@ -96,10 +96,11 @@ function refuseForOthers(
     ({ node, step }) => `node ${node} is out of service (step ${step}, run ${record.run || 'unknown'}${by})`,
   );
   const orphan = others.some(({ step }) => step === ORPHAN_STEP);
-  // Not the node of the running command, so it makes no difference which one that is.
+  // Without the names, the advice would continue the running command, which may have chosen other nodes.
+  const roll = proxOps(`roll --nodes ${others.map(({ node }) => node).join(' ')}`);
   const finish = orphan
     ? `finish its removal: ${proxOps('orphans --delete')}`
-    : `finish that node: ${proxOps('roll')}\nTo return it to service unchanged instead, run ${proxOps('abort')}`;
+    : `finish that node: ${roll}\nTo return it to service unchanged instead, run ${proxOps('abort')}`;
   return { kind: 'refuse', found: found.join('; '), next: lives ? `wait for ${holder}, then ${finish}` : finish };
 }
 

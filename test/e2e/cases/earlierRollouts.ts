@@ -54,7 +54,7 @@ export function testEarlierRollouts(history: () => LabHistory): void {
   afterEach(() => assert.deepEqual(site.violations(), []));
 
   it('gets back the worker that it has deleted, and a new VM that joins for the one that it has returned', async () => {
-    const { exitCode, begun, output } = await site.run(['roll', '--replace', RETURNED]);
+    const { exitCode, begun, output } = await site.run(['roll', '--replace', RETURNED, DELETED]);
     assert.deepEqual([exitCode, begun], [0, [DELETED, RETURNED]], output);
     const { vmid } = vmOf(DELETED);
     const [volume] = String(proxmox().site.vms.find(vmid)?.config['scsi1']).split(',');

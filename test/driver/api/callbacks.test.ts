@@ -20,7 +20,9 @@ describe('the callbacks of a script', () => {
     const file = join(folder({}), 'endings');
     const env = { NODE_OPTIONS: `--require ${JSON.stringify(join(__dirname, 'standInCommand.cjs'))}`, ENDINGS: file };
     const script = `${EXAMPLE}
-      const stack = new (await import('prox-ops/driver')).ClusterStack({ env: ${JSON.stringify(env)} });
+      const { ClusterStack } = await import('prox-ops/driver');
+      const env = ${JSON.stringify(env)};
+      const stack = new ClusterStack({ env });
       const confirm = () => true;
       const failure = (error) => ({ ...error, message: error.message });
       console.log(JSON.stringify((await (async () => { ${body} })().catch(failure)) ?? {}));`;
@@ -80,6 +82,22 @@ describe('the callbacks of a script', () => {
       `await stack.roll({ confirm, afterNode: () => process.kill(process.pid, 'SIGKILL') });`,
     );
     assert.deepEqual(endings, ['roll w1,w2: the script has ended']);
+  });
+
+  it('may wait in the runs of two stacks at once', async () => {
+    const { result, endings } = await run(`
+      const other = new ClusterStack({ env, stack: 'other' });
+      let waiting = 2, begin;
+      const bothWait = new Promise((resolve) => (begin = resolve));
+      const beforeNode = () => (--waiting === 0 && begin(true), bothWait);
+      return Promise.all([stack, other].map(async (one) => (await one.roll({ confirm, beforeNode })).record.nodes.length));`);
+    assert.deepEqual(
+      [result, endings],
+      [
+        [2, 2],
+        ['roll w1,w2: done', 'roll w1,w2: done'],
+      ],
+    );
   });
 
   it('cannot change a node while their own run waits', async () => {

@@ -49,6 +49,18 @@ describe('an interrupted roll --replace', () => {
     );
   });
 
+  it('still moves the only copy of a volume off a disk that goes with the VM', async () => {
+    const site = await Scenario.start({ nodes: ['w1'] }, kill('evacuate w1'));
+    const { linstor } = site.world;
+    const { replicas, name } = linstor.model.cluster.definition('pvc-db')!;
+    for (const [key, { node }] of replicas) if (node.name !== 'w1') replicas.delete(key);
+    assert.deepEqual(linstor.lastCopiesOn('w1'), [name]);
+    await site.expect('killed', site.roll('laptop', { replace: ['w1'] }));
+    await site.expect(0, site.roll());
+    assert.equal(site.outcomeOf('w1'), 'replaced');
+    assert.ok([...replicas.values()].some(({ node }) => node.name !== 'w1'));
+  });
+
   it('is forgotten after an abort', async () => {
     const { site, newVms } = await interrupted('evacuate');
     await site.expect(0, site.abort());

@@ -33,8 +33,8 @@ module.exports = {
 };
 `;
 
-describe('a program that uses the members of a cluster', function () {
-  this.timeout(600_000);
+/** Each test continues the one before. */
+describe('a program that uses the members of a cluster', () => {
   const engine = useLab({ ...SMALL, base: BASE });
 
   const outputs = async () => JSON.parse(await engine.pulumiSucceeds('stack', 'output', '--json'));
@@ -94,30 +94,31 @@ describe('a program that uses the members of a cluster', function () {
     assert.deepEqual(Object.keys(Object.fromEntries(changed)), ['k8s-work-2']);
   }
 
+  it('keeps the resources and outputs of all nodes and templates in the update of one node', async () => {
+    const before = [await owned(), await outputs()];
+    assert.equal(before[1].macs, 2);
+    setKey(engine, 'nodes.k8s-ctrl-1.hardware', { memory: 17_408 });
+    await replaceWorker(4096).finally(() => setKey(engine, 'nodes.k8s-ctrl-1.hardware', undefined));
+    assert.deepEqual([await owned(), await outputs()], before);
+  });
+
   it('keeps its resources and outputs while a new worker is not built yet', async () => {
     const address = testNetwork(BASE).map('10.20.67.6');
     setKey(engine, 'nodes.k8s-work-3', { role: 'worker', vmId: 8006, host: 'odin', address });
     const before = await owned();
-    await replaceWorker(4096);
+    await replaceWorker(5120);
     assert.deepEqual([await owned(), (await outputs()).macs], [before, 2]);
   });
 
-  it('keeps the resources and outputs of all nodes and templates in the update of one node', async () => {
-    await engine.exits(0, 'roll', '--yes');
-    const before = [await owned(), await outputs()];
-    assert.equal(before[1].macs, 3);
-    await replaceWorker(5120);
-    assert.deepEqual([await owned(), await outputs()], before);
-  });
-
-  it('is destroyed, and rebuilt from a snapshot', async () => {
+  it('is destroyed, and rebuilt from a snapshot with that worker', async () => {
     const before = await outputs();
     const snapshot = join(engine.project, 'etcd.db');
     await engine.exits(0, 'snapshot', snapshot);
     await engine.exits(0, 'destroy', '--yes');
     engine.environment.CNI_IS_RESTORED = '1';
     await engine.exits(0, 'rebuild', '--yes', '--snapshot', snapshot);
-    assert.deepEqual(await outputs(), before);
+    const templates = [...before.templates, before.templates[0].replace('baldar', 'odin')];
+    assert.deepEqual(await outputs(), { ...before, macs: 3, templates });
     await assertNoChange(engine);
   });
 

@@ -83,7 +83,7 @@ export function testOwnScript(engine: EngineLab, scripts: Scripts): void {
           const { lease } = await stack.status();
           throw new RangeError('the shop is down before ' + name + ', with nodes out: ' + lease.inProgress.length);
         };
-        await stack.roll({ ...run, replace: ['${SPARE}'], beforeNode });`);
+        await stack.roll({ ...run, replace: ['${WORKER}', '${SPARE}'], beforeNode });`);
       assert.equal(result.message, `the shop is down before ${SPARE}, with nodes out: 0`);
       assert.equal(result.name, 'RangeError');
       const ends = events.flatMap((event) => (event.type === 'node.finished' ? `${event.node} ${event.outcome}` : []));

@@ -88,7 +88,7 @@ export function testPlainPulumi(engine: EngineLab, project: () => string): void 
     });
 
     it("runs the README's three commands while a release is pending", async () => {
-      const [block = ''] = /^pulumi up [^`]+/m.exec(readPage('../../README.md')) ?? [];
+      const [block = ''] = /^pulumi up [^`]+/m.exec(readPage('../README.md')) ?? [];
       const [up, roll, check] = block.split('\n').map((line) => line.replace(/ *#.*/, ''));
       const run = (script: string) => shell(`eval "$(${PROX_OPS} env)"; ${script}`);
       const running = () => talosVersions(engine)['home-ctrl-1'] ?? '';

@@ -28,7 +28,7 @@ jobs:
         env:
           GITHUB_TOKEN: ${{ github.token }} # Without it, GitHub limits requests to a few per hour.
       - run: npm start -- --size production --plugins installed
-      - run: npx mocha test/e2e/membership.test.ts test/e2e/ownedDisks.test.ts test/e2e/adoptedDisk.test.ts test/dataLoss/dataLoss.test.ts
+      - run: npx mocha test/e2e/membership.test.ts test/e2e/byHand.test.ts test/e2e/adoptedDisk.test.ts test/dataLoss/dataLoss.test.ts
         env:
           PROX_OPS_TEST_PLUGINS: installed
 

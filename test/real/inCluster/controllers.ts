@@ -7,7 +7,7 @@ import { RUNNER_IMAGE } from './images';
 export const RUNNERS = 'github-actions';
 export const SECRET = 'prox-ops-driver';
 
-/** Definitions that accept every field. test/e2e/automation.test.ts has the real ones. */
+/** Definitions that accept every field. test/e2e/cases/automation.ts has the real ones. */
 export const DEFINITIONS = [
   ['actions.github.com', 'AutoscalingRunnerSet'],
   ...['EventSource', 'Sensor'].map((kind) => ['argoproj.io', kind]),

@@ -49,7 +49,8 @@ describe('a cluster with its state in PostgreSQL and its key in Vault', () => {
     await initStack();
   });
 
-  after(() => Promise.all([postgres?.stop(), vault?.stop()]));
+  after(() => postgres?.stop());
+  after(() => vault?.stop());
 
   it('builds the cluster', async () => {
     await exits(0, 'up', '--yes');

@@ -20,7 +20,7 @@ describe('notes that pulumi refresh has read from a VM whose node has an encrypt
   const configWith = (content: unknown) =>
     validate(smallStack({ talos: talosWith(content), releases: { active: 'a', a: ownRelease('a') } }));
 
-  /** The VM was created with the text `first` in that file. @returns what the engine is told to ignore. */
+  /** The VM was created with the text `first` in that file. @returns what the engine must ignore. */
   async function ignoredWith(text: string): Promise<unknown> {
     const [built, encrypted] = [configWith('first'), { secure: 'v1:abc' }];
     const { first } = planCluster(built);

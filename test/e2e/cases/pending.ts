@@ -22,7 +22,8 @@ export function testPending(engine: EngineLab): void {
       });
     }
 
-    it('end with 1 if a node does not answer', async () => {
+    it('end with 0 if nothing is, and with 1 if a node does not answer', async () => {
+      await engine.exits(0, 'plan', '--exit-code');
       engine.lab.faults.set('talos-unreachable', NODE);
       try {
         for (const command of ['status', 'plan'])
@@ -56,7 +57,7 @@ export function testPending(engine: EngineLab): void {
         }
       }));
 
-    it('end with 0 if nothing is, with the talosctl that prox-ops has installed, which is not on PATH', async () => {
+    it('find the talosctl that prox-ops has installed, which is not on PATH', async () => {
       const folders = (engine.lab.processEnvironment()['PATH'] ?? '').split(delimiter);
       const PATH = folders.filter((folder) => !existsSync(join(folder, 'talosctl'))).join(delimiter);
       const { code, output } = await engine.proxOpsWith({ PATH, PROX_OPS_TALOSCTL: '' }, 'status', '--exit-code');

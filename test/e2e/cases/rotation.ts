@@ -173,7 +173,7 @@ export function testRotation(engine: EngineLab): void {
         await ageCertificates(engine, 340);
         await backdateToken('2026-01-01T00:00:00Z');
         assert.deepEqual(await tokenAge(), [true, true]);
-        const output = await engine.exits(0, 'plan', '--exit-code');
+        const output = await engine.exits(0, 'plan');
         assert.match(output, /client certificates.*expire/);
         assert.doesNotMatch(output, /changed since the first build|error/i);
       });

@@ -6,7 +6,7 @@ import { planNextBatch } from '../../plan/batches';
 import { causesOfUnfinished } from '../../plan/drift/compareNow';
 import type { FullPlan } from '../../plan/readPlan';
 import type { PlannedNode } from '../../plan/rollPlan';
-import { ExitCode } from '../../run/exit';
+import { ExitCode, messageOf } from '../../run/exit';
 import { failureIn, recordOf } from '../../run/record';
 import { causeLines } from '../../show/findings';
 import type { RolloutStatus } from '../cluster/rolloutStatus';
@@ -63,7 +63,7 @@ export function rollNodes(rollout: NodeRollout): Promise<Result | undefined> {
     },
     advice: async (batch, exitCode, index) => {
       // Failed templates may be why the node has failed.
-      const cause = options.signal.aborted ? undefined : await templates();
+      const cause = options.signal.aborted ? undefined : await templates().catch(messageOf);
       return [cause, await adviceAfter(rollout, batch, exitCode, index)].filter(Boolean).join('\n') || undefined;
     },
   });

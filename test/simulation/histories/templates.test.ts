@@ -131,6 +131,19 @@ describe('the templates of a new release', () => {
     await assertFinishes();
   });
 
+  it('do not hide that the first node is unfinished if they end with an unexpected error', async () => {
+    set('releases.a.talos', 'v1.12.4');
+    await history.run(['release', 'v1.12.8', '--kubernetes', 'v1.34.1']);
+    const { events, backend } = history.site;
+    const push = events.push.bind(events);
+    events.push = (event) => {
+      if (event.type !== 'prepare.started') return push(event);
+      backend.write = () => assert.fail('the state cannot be written');
+      throw new TypeError('the log is broken');
+    };
+    assert.match((await roll(4)).output, /the log is broken[^]*c1 is not finished/);
+  });
+
   it('keep their pending operations for the next run if only their engine is killed', async () => {
     const { site } = history;
     const { world, backend } = site;

@@ -52,7 +52,7 @@ export function rollNodes(rollout: NodeRollout): Promise<Result | undefined> {
       await deadline.measure(batch, change).finally(() => otherUpdateSucceeds);
     },
     afterBatch: async (batch, left) => {
-      const failure = unprepared(rollout, await templates());
+      const failure = stoppedByPreparation(rollout, await templates());
       if (failure) return failure;
       const isBack = (name: string): boolean => nodes.some((node) => node.name === name && !left.includes(node));
       options.goneNodes = plan.goneNodes?.filter((name) => !isBack(name));
@@ -70,7 +70,10 @@ export function rollNodes(rollout: NodeRollout): Promise<Result | undefined> {
 }
 
 /** The end of a run whose preparation has failed for this cause. */
-export function unprepared({ options, continuation }: NodeRollout, cause: string | undefined): Result | undefined {
+export function stoppedByPreparation(
+  { options, continuation }: NodeRollout,
+  cause: string | undefined,
+): Result | undefined {
   if (cause === undefined) return undefined;
   if (options.signal.aborted)
     return stopped(ExitCode.interrupted, `The run stopped before the next node. ${toContinue(options, 'roll')}`);

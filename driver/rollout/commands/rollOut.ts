@@ -27,7 +27,7 @@ import { hasOutdatedComponents, updateComponents } from '../cluster/talosManifes
 import { applyUpdate, type RollOptions } from '../common/update';
 import { refuseOtherProgram } from '../guards/otherProgram';
 import { prepareSkip, type SkipUpdate } from '../common/lastUpdate';
-import { type NodeRollout, paused, rollNodes, unprepared } from './rollNodes';
+import { type NodeRollout, paused, rollNodes, stoppedByPreparation } from './rollNodes';
 import { recordOf } from '../../run/record';
 import { heldNodes } from '../../../config/releases/held';
 import { isSameRelease } from '../../../config/releases/slots';
@@ -100,7 +100,7 @@ async function prepare(rollout: Rollout): Promise<Result | undefined> {
     await prepareFor(options, { prepare: [], nodes }, 'roll');
     await pullKubernetesImages(options, nodes);
   };
-  return unprepared(rollout, failure ?? (await failureOf(prepareNodes())));
+  return stoppedByPreparation(rollout, failure ?? (await failureOf(prepareNodes())));
 }
 
 /**

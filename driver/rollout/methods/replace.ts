@@ -82,7 +82,7 @@ export class Replacement extends Restorable {
     if (this.node.action === 'finish' || this.node.action === 'add') {
       const found = await readStage(stack, this.name);
       await this.startOldVm(found);
-      await this.startUnjoinedVm(found);
+      await this.startNewVm(found);
     }
     await saveEtcdBeforeAdding(this.options, [this.node]);
     if (this.driverSteps.length === 0) return this.repeatLeave(this.options);

@@ -227,10 +227,9 @@ export class Restorable implements ChangeMethod {
   }
 
   /** Starts a new VM that has run, and was stopped before it passed the health checks. No update would do that. */
-  protected async startUnjoinedVm(node: NodeStage): Promise<void> {
+  protected async startNewVm(node: NodeStage): Promise<void> {
     const { stage, state, vm, identity, joined, configuration } = node;
-    if (stage === 'joining' && joined)
-      await (await this.stepsFromState(state, joined.node)).withoutLease('join', startJoiningVm);
+    if (stage === 'joining' && joined) await this.startVm('join', state, joined.node, startJoiningVm);
     const isUnjoined = stage === 'unjoined' || (stage === 'incomplete' && !joined);
     const isConfigured = configuration !== undefined && !configuration.pendingReplacement;
     const wasStarted = !awaitsDisk(node) && !vm?.initErrors?.length;
@@ -238,8 +237,13 @@ export class Restorable implements ChangeMethod {
       await this.startVm('join', state, identity);
   }
 
-  private async startVm(step: 'roll back' | 'join', state: StackState, node: NodeTarget): Promise<void> {
-    await (await this.stepsFromState(state, node)).withoutLease(step, startStoppedVm);
+  private async startVm(
+    step: 'roll back' | 'join',
+    state: StackState,
+    node: NodeTarget,
+    start = startStoppedVm,
+  ): Promise<void> {
+    await (await this.stepsFromState(state, node)).withoutLease(step, start);
   }
 
   /** The update of all resources of the node, with the release that its VM runs. @throws CommandError as `keptRelease`. */

@@ -33,9 +33,11 @@ export async function startKeptVm(step: Step): Promise<void> {
   await waitForBoot(step);
 }
 
-/** The same for a new VM that was Ready before it stopped. The steps that are left of its replacement expect a running machine. */
-export async function startJoiningVm(step: Step): Promise<void> {
-  if (await startStoppedVm(step)) await waitForBoot(step);
+/** Like `startStoppedVm`, and waits for Talos. For a new VM that was Ready before it stopped: its remaining steps need Talos. */
+export async function startJoiningVm(step: Step): Promise<boolean> {
+  const wasOff = await startStoppedVm(step);
+  if (wasOff) await waitForBoot(step);
+  return wasOff;
 }
 
 async function waitForBoot(step: Step): Promise<void> {

@@ -78,7 +78,7 @@ export async function nestedSecrets(stack: ReadableStack): Promise<Plaintexts> {
   return plaintexts;
 }
 
-/** The configuration as the program gets it. @throws Blocked if a patch that is encrypted as a whole is none. */
+/** The configuration as the program gets it. @throws Blocked if an entry that is encrypted as a whole is not a valid patch. */
 export function withPlaintexts(config: StackConfig, plaintexts: Plaintexts): StackConfig {
   if (plaintexts.size === 0) return config;
   const revive = (_: string, value: unknown): unknown => plaintexts.get(String(mapping(value)['secure'])) ?? value;

@@ -77,7 +77,7 @@ export interface NodeFacts {
   apiServer?: string | undefined;
   /** The Talos release that an upgrade has installed and not finished. Empty: its version is not known. */
   installed?: string | undefined;
-  /** That was minutes ago, and no run has given up on the machine. So its silence proves nothing. */
+  /** The installation was only minutes ago, and no run has given up on the machine. So it may be silent because it boots. */
   mayStillBoot?: boolean;
 }
 

@@ -9,6 +9,7 @@ import { productionInventory } from '../../lab/inventory/production';
 import { editStack, setKey } from '../support/engine-cluster';
 import { EngineLab, type Finished } from '../support/engine-lab';
 import { testNetwork } from '../support/network';
+import { skipPolicies } from '../support/skipPolicies';
 import { REPOSITORY } from '../support/stack-files';
 import { checkoutOf, type Release } from './releases';
 
@@ -16,8 +17,7 @@ export const WORKERS = ['lab-work-1', 'lab-work-2', 'lab-work-3', 'lab-work-4'] 
 export const SAVED = '.prox-ops/stacks/lab';
 /** Who has run `init` does not set these. */
 const SAVED_VARIABLES = ['PULUMI_BACKEND_URL', 'PULUMI_CONFIG_PASSPHRASE_FILE', 'PROXMOX_VE_API_TOKEN'];
-const TOMORROW = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10);
-export const SKIP_POLICIES = ['--skip-policies', `${TOMORROW}: the first roll after the update checks them`];
+export const SKIP_POLICIES = skipPolicies('the first roll after the update checks them');
 
 type Size = Partial<Record<'controlPlanes' | 'workers', number>>;
 

@@ -19,10 +19,10 @@ import {
 } from '../simulation/histories/site';
 import { clusterVms, coreApi, powerCut } from './engine-cluster';
 import { eventsOf } from './run-events';
+import { skipPolicies } from './skipPolicies';
 import { eventually } from '../real/harness';
 
 const WITHOUT_YES = ['release', 'start'];
-const TOMORROW = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10);
 
 /** The real `prox-ops` and the real engine in the lab, on a small cluster that `init` has described. */
 export class LabHistory implements HistorySite {
@@ -70,7 +70,7 @@ export class LabHistory implements HistorySite {
     // The policies take a third of the time, so only every fourth run has them.
     const policies =
       ['roll', 'rollback'].includes(command) && isRun && this.runs++ % 4 !== 0
-        ? ['--skip-policies', `${TOMORROW}: other runs of this history check them`]
+        ? skipPolicies('other runs of this history check them')
         : [];
     const child = this.cluster.begin(...args, ...(isRun ? ['--yes', '--json'] : []), ...policies);
     let phases = 0;

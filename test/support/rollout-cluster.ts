@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import type { EngineLab } from './engine-lab';
-
-const TOMORROW = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10);
+import { skipPolicies } from './skipPolicies';
 
 /** A roll without the policies, which take a third of its time. Use it where another run checks the same kind of change. */
-export const QUICK_ROLL = ['roll', '--yes', '--skip-policies', `${TOMORROW}: other runs of this suite check them`];
+export const QUICK_ROLL = ['roll', '--yes', ...skipPolicies('other runs of this suite check them')];
 
 /** Flags for a roll that is meant to fail. These timeouts are short, but long enough for a busy machine. */
 export const SHORT_TIMEOUTS = Object.entries({

@@ -145,29 +145,17 @@ export function testPermissions(engine: EngineLab): void {
       await kubernetes.delete(`${path}/replicas/pvc-double-r-${one}`);
     });
 
-    it('allow reading the applications of Argo CD', async () => {
-      await defineKind(engine, {
-        plural: 'applications',
-        kind: 'Application',
-        group: 'argoproj.io',
-        scope: 'Namespaced',
+    for (const [what, kind, path] of [
+      ['the applications of Argo CD', 'Application', '/apis/argoproj.io/v1alpha1/applications'],
+      ['the databases of CloudNativePG', 'Cluster', '/apis/postgresql.cnpg.io/v1/clusters'],
+    ] as const)
+      it(`allow reading ${what}`, async () => {
+        const [, , group = '', , plural = ''] = path.split('/');
+        await defineKind(engine, { plural, kind, group, scope: 'Namespaced' });
+        const { kubernetes } = await connect(inputs.access, realClock);
+        assert.deepEqual((await kubernetes.list(path)) ?? [], []);
+        await requested([`list ${plural}`]);
       });
-      const { kubernetes } = await connect(inputs.access, realClock);
-      assert.deepEqual((await kubernetes.list('/apis/argoproj.io/v1alpha1/applications')) ?? [], []);
-      await requested(['list applications']);
-    });
-
-    it('allow reading the databases of CloudNativePG', async () => {
-      await defineKind(engine, {
-        plural: 'clusters',
-        kind: 'Cluster',
-        group: 'postgresql.cnpg.io',
-        scope: 'Namespaced',
-      });
-      const { kubernetes } = await connect(inputs.access, realClock);
-      assert.deepEqual((await kubernetes.list('/apis/postgresql.cnpg.io/v1/clusters')) ?? [], []);
-      await requested(['list clusters']);
-    });
 
     it('allow reading the tolerations of a LinstorCluster, and one claim as a driver of 0.3.0 does', async () => {
       await defineKind(engine, {

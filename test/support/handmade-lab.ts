@@ -143,16 +143,15 @@ export class HandmadeLab {
     return stdout;
   }
 
+  /** The arguments of `env` that run `prox-ops ARGS` without the variables in `unset`. */
+  command(...args: string[]): string[] {
+    return [...this.unset.flatMap((name) => ['-u', name]), process.execPath, 'node_modules/.bin/prox-ops', ...args];
+  }
+
   /** Runs `prox-ops ARGS`, and expects this exit code, and I19 of an adoption. @returns its JSON, or else all that it printed. */
   async proxOps(expected: number, ...args: string[]): Promise<string> {
-    const command = [
-      ...this.unset.flatMap((name) => ['-u', name]),
-      process.execPath,
-      'node_modules/.bin/prox-ops',
-      ...args,
-    ];
     const { monitor } = this.engine.lab;
-    const run = () => this.engine.runWith({}, 'env', ...command);
+    const run = () => this.engine.runWith({}, 'env', ...this.command(...args));
     const isFirstUp = args[0] === 'up' && this.adopted === this.stackText();
     const { code, stdout, output } = await (args[0] === 'adopt' || isFirstUp ? monitor.adopting(run) : run());
     assert.equal(code, expected, output);

@@ -32,7 +32,7 @@ export interface ImportOrder {
 }
 
 /** The first previews would create VMs that already exist. */
-const TRIAL = { acceptUsedIds: true, keepsAccessInInputs: true };
+const TRIAL = { acceptUsedIds: true, isAdoptionTrial: true };
 
 /**
  * A temporary copy of the project with its own state. It uses the real engine and providers, so that the real stack is

@@ -4,7 +4,7 @@ import { connect, type Session } from '../clients/session.js';
 import type { LifecycleInputs } from '../runtime/contract/contract.js';
 import type { InPlaceOptions } from './nodeSteps.js';
 import { stepsOf } from '../runtime/contract/table.js';
-import { type Environment, isOfARun } from '../runtime/contract/runContext.js';
+import { type Environment, isOfARun, runContext } from '../runtime/contract/runContext.js';
 import { realClock } from '../runtime/time/clock.js';
 import { type Processes, realProcesses } from '../runtime/processes/processes.js';
 import { OWN_RUN, type StepInputs } from '../step/step.js';
@@ -42,6 +42,8 @@ export async function refuseInterrupted(
 ): Promise<void> {
   // In a destroy, the engine diffs nodes, too, to find what depends on them. Then all nodes go.
   if (isOfARun(env) || isTornDown(owner.access.clusterName, env, processes)) return;
+  // Without a state, no command could finish the node.
+  if (runContext(env).isAdoptionTrial) return;
   memory.lease ??= open(owner.access).then(({ kubernetes }) =>
     readLeaseRecord(kubernetes, owner.settings.leaseNamespace),
   );

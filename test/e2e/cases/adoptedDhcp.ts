@@ -1,10 +1,15 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { privateFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import { validate } from '../../../config/validate';
+import { cordoned, powerCut } from '../../support/engine-cluster';
 import type { HandmadeLab } from '../../support/handmade-lab';
 import { adoptAndUpdate } from '../../support/public-lab';
+import { phaseOf, untilEvent } from '../../support/run-events';
 import { rawStack } from '../../support/stack-files';
+
+const NODE = 'talos-01';
 
 /** Needs `dhcpLab`, not yet adopted. Each test continues with the cluster. The state is then in the private folder. */
 export function testAdoptedDhcp(lab: HandmadeLab): void {
@@ -37,6 +42,22 @@ export function testAdoptedDhcp(lab: HandmadeLab): void {
     assert.equal(readFileSync(`${lab.engine.stackFile}.before-adopt`, 'utf8'), text);
     const { cluster, talos, proxmox } = stack();
     assert.deepEqual([cluster, talos, proxmox.certificate], [before.cluster, before.talos, before.proxmox.certificate]);
+    assert.match(await lab.proxOps(0, 'plan'), /Nothing to do/);
+  });
+
+  it('adopts it after the state is lost in the middle of a run, and then returns that node to service', async () => {
+    const run = lab.engine.start('env', lab.command('roll', '--replace', NODE, '--yes', '--json'));
+    const ended = lab.engine.finished(run);
+    await untilEvent(run, phaseOf(NODE, 'drain'));
+    while (!(await cordoned(lab.engine, NODE))) await sleep(50);
+    powerCut(run);
+    await ended;
+    rmSync(privateFolder(lab.engine.project), { recursive: true });
+    await lab.adopt(0, '--overwrite');
+    assert.match(await lab.proxOps(0, 'status'), /talos-01 is out of service/);
+    await lab.proxOps(0, 'abort', '--yes');
+    assert.equal(await cordoned(lab.engine, NODE), false);
+    await lab.proxOps(0, 'up');
     assert.match(await lab.proxOps(0, 'plan'), /Nothing to do/);
   });
 }

@@ -33,6 +33,14 @@ describe('operations/interrupted', () => {
     await refuseInterrupted(world.inputs('w1'), { memory, open, env: runEnvironment({ planOnly: true }) });
   });
 
+  it('lets adopt preview such a cluster, because without a state no command could finish that node', async () => {
+    const { ctx, deps } = world.run('killed');
+    await leave('turn', world.inputs('w1'), ctx, deps);
+    const open = () => Promise.resolve({ kubernetes: world.kubernetes });
+    const env = runEnvironment({ isAdoptionTrial: true });
+    await assert.doesNotReject(refuseInterrupted(world.inputs('w1'), { memory, open, env }));
+  });
+
   it('refuses a direct update while a host is drained, and so does the first step of a node', async () => {
     const { ctx, deps } = world.run('drain');
     await leave('turn', world.inputs('w1'), { ...ctx, host: 'pve1', batch: ['w1'], keepsVm: true }, deps);

@@ -109,8 +109,8 @@ export const runContextShape = optionalFields({
   proxmoxStandInName: text.or(z.undefined()),
   /** The state does not have all existing VMs, so a preview accepts VM ids that are in use. */
   acceptUsedIds: flag,
-  /** The planned inputs of lifecycle resources keep the credentials, because state entries are made from them. */
-  keepsAccessInInputs: flag,
+  /** `adopt` makes state entries from these previews, and changes no node. So their planned inputs keep the credentials. */
+  isAdoptionTrial: flag,
   /** Settings that this run overrides (`--set`): the section, then the key. */
   overrides: record<Overrides | undefined>('settings for each section', hasOnlyMappings),
   /** Current settings of the lifecycle steps. Absent: a step uses the ones that its resource was created with. */

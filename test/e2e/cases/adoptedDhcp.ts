@@ -16,6 +16,11 @@ export function testAdoptedDhcp(lab: HandmadeLab): void {
   const stack = () => validate(rawStack(lab.engine.stackFile));
   const UNSET = ['PULUMI_BACKEND_URL', 'PULUMI_CONFIG_PASSPHRASE_FILE', 'SSL_CERT_FILE', 'NODE_EXTRA_CA_CERTS'];
 
+  function loseState(): void {
+    rmSync(privateFolder(lab.engine.project), { recursive: true });
+    lab.unset = [...UNSET, 'PROXMOX_VE_ENDPOINT'];
+  }
+
   it('trusts the certificate by its fingerprint, and saves the access', async () => {
     lab.unset = [...UNSET, 'PROXMOX_VE_API_TOKEN'];
     const token = ['--token-file', lab.engine.lab.directory.proxmoxToken];
@@ -36,8 +41,7 @@ export function testAdoptedDhcp(lab: HandmadeLab): void {
 
   it('adopts it again after the state and its passphrase are lost', async () => {
     const [text, before] = [readFileSync(lab.engine.stackFile, 'utf8'), stack()];
-    rmSync(privateFolder(lab.engine.project), { recursive: true });
-    lab.unset = [...UNSET, 'PROXMOX_VE_ENDPOINT'];
+    loseState();
     assert.match(await adoptAndUpdate(lab, ['--overwrite']), /no longer needs[^]*\b9010\b/);
     assert.equal(readFileSync(`${lab.engine.stackFile}.before-adopt`, 'utf8'), text);
     const { cluster, talos, proxmox } = stack();
@@ -52,12 +56,11 @@ export function testAdoptedDhcp(lab: HandmadeLab): void {
     while (!(await cordoned(lab.engine, NODE))) await sleep(50);
     powerCut(run);
     await ended;
-    rmSync(privateFolder(lab.engine.project), { recursive: true });
+    loseState();
     await lab.adopt(0, '--overwrite');
-    assert.match(await lab.proxOps(0, 'status'), /talos-01 is out of service/);
-    await lab.proxOps(0, 'abort', '--yes');
+    assert.match(await lab.proxOps(0, 'status'), /has not finished talos-01.*: npx prox-ops roll$/m);
+    await lab.proxOps(0, 'roll', '--yes');
     assert.equal(await cordoned(lab.engine, NODE), false);
-    await lab.proxOps(0, 'up');
     assert.match(await lab.proxOps(0, 'plan'), /Nothing to do/);
   });
 }

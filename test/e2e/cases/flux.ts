@@ -117,6 +117,8 @@ export function testFlux(engine: EngineLab): void {
     for (const key of ['healthTimeout', 'healthTries']) setKey(engine, `rollout.${key}`, undefined);
     setKey(engine, 'rollout.suspendFlux', ['suspended']);
     if (clusterVms(engine).length === 0) await buildCluster(engine, 'up');
+    // The earlier gate needs the condition of the namespace, which a direct pulumi up does not write.
+    else await engine.exits(0, 'up');
     repository = join(dirname(engine.project), 'home');
     git(dirname(repository), 'init', '--quiet', '--initial-branch', 'main', repository);
     commit('1');

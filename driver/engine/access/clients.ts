@@ -5,6 +5,7 @@ import { stackConfig } from '../../stack/stackFile';
 import { proxmoxToken, talosAccess } from './access';
 import type { ReadableStack } from '../state/directRead';
 import { clusterPorts } from './ports';
+import { credentialsIn } from '../repairs/unfinishedBuild';
 import type { StackState } from '../state/state';
 
 /** The Proxmox of a stack, with the stack's token. */
@@ -18,7 +19,7 @@ export async function talosOf(stack: ReadableStack): Promise<TalosCli> {
   return clusterPorts(stack).talos(await talosAccess(stack));
 }
 
-/** The same for a caller that has read the state already. */
-export function talosIn(stack: ReadableStack, state: Pick<StackState, 'outputs'>): TalosCli {
-  return clusterPorts(stack).talos(String(state.outputs()['talosconfig']));
+/** The same for a caller that has read the state already. Until its first update, an adopted stack has no outputs. */
+export function talosIn(stack: ReadableStack, state: Pick<StackState, 'outputs' | 'resources'>): TalosCli {
+  return clusterPorts(stack).talos(String(state.outputs()['talosconfig'] ?? credentialsIn(state).talosconfig));
 }

@@ -16,6 +16,8 @@ export interface PlannedResource {
   provider: string | undefined;
   dependencies: string[];
   propertyDependencies: Record<string, string[]>;
+  /** The engine reads this option from the state to find what must be replaced together with a dependency. */
+  replaceOnChanges?: string[] | undefined;
   /** Properties that differ, as the provider reports them: by path, `add`, `delete` or `update`. */
   differences: Record<string, string>;
 }
@@ -54,7 +56,7 @@ interface RawDigest {
     op: string;
     detailedDiff?: Record<string, { kind: string }>;
     diffReasons?: string[];
-    newState?: { inputs?: Record<string, unknown> };
+    newState?: { inputs?: Record<string, unknown>; replaceOnChanges?: string[] };
   }[];
 }
 
@@ -79,6 +81,7 @@ export function parsePlan(digest: string, plan: string): PlannedResource[] {
       provider: goal?.provider === '' ? undefined : goal?.provider,
       dependencies: goal?.dependencies ?? [],
       propertyDependencies: goal?.propertyDependencies ?? {},
+      replaceOnChanges: own.at(-1)?.newState?.replaceOnChanges,
       differences: goal ? (Object.assign({}, ...own.map(differencesOf)) as Record<string, string>) : {},
     };
   });

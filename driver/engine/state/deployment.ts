@@ -89,7 +89,8 @@ export function entryFor(
   fields: Pick<StateEntry, 'id' | 'outputs'>,
   inputsBefore: Record<string, unknown> = {},
 ): StateEntry {
-  const { urn, type, custom, parent, protect, provider, dependencies, propertyDependencies } = planned;
+  const { urn, type, custom, parent, protect, provider, dependencies, propertyDependencies, replaceOnChanges } =
+    planned;
   const inputs = inputsAfter(inputsBefore, planned.inputDiff);
   return {
     urn,
@@ -100,6 +101,7 @@ export function entryFor(
     ...(parent !== undefined && { parent }),
     ...(protect && { protect }),
     ...(provider !== undefined && { provider }),
+    ...(replaceOnChanges && { replaceOnChanges }),
     dependencies,
     propertyDependencies,
   };

@@ -3,7 +3,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { privateFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import { validate } from '../../../config/validate';
-import { cordoned, powerCut } from '../../support/engine-cluster';
+import { cordoned, generations, powerCut } from '../../support/engine-cluster';
 import type { HandmadeLab } from '../../support/handmade-lab';
 import { adoptAndUpdate } from '../../support/public-lab';
 import { phaseOf, untilEvent } from '../../support/run-events';
@@ -49,7 +49,7 @@ export function testAdoptedDhcp(lab: HandmadeLab): void {
     assert.match(await lab.proxOps(0, 'plan'), /Nothing to do/);
   });
 
-  it('adopts it after the state is lost in the middle of a run, and then returns that node to service', async () => {
+  it('adopts it after the state is lost in the middle of a run, and then replaces that node', async () => {
     const run = lab.engine.start('env', lab.command('roll', '--replace', NODE, '--yes', '--json'));
     const ended = lab.engine.finished(run);
     await untilEvent(run, phaseOf(NODE, 'drain'));
@@ -59,7 +59,10 @@ export function testAdoptedDhcp(lab: HandmadeLab): void {
     loseState();
     await lab.adopt(0, '--overwrite');
     assert.match(await lab.proxOps(0, 'status'), /has not finished talos-01.*: npx prox-ops roll$/m);
-    await lab.proxOps(0, 'roll', '--yes');
+    // It repeats the requested replacement, although no update has followed the adoption yet.
+    const before = generations(lab.engine);
+    assert.doesNotMatch(await lab.proxOps(0, 'roll', '--yes'), /has failed/);
+    assert.notDeepEqual(generations(lab.engine), before);
     assert.equal(await cordoned(lab.engine, NODE), false);
     assert.match(await lab.proxOps(0, 'plan'), /Nothing to do/);
   });

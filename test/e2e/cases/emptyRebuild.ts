@@ -114,6 +114,15 @@ export function testEmptyRebuild(engine: EngineLab, nodes: string[], credentials
       for (const id of [8005, 8006]) assert.match(listed, new RegExp(`stale +│ vms-ceph:vm-${id}-disk-0`));
     });
 
+    it('deletes no cloud-init drive that such a VM has left, and names the command that does', async () => {
+      const { site, console } = engine.lab.parts.proxmox;
+      const output = await engine.exits(1, 'up', '--yes');
+      const [, named] = /run on baldar: pvesm free (\S+)/.exec(output) ?? assert.fail(output);
+      const drives = site.volumes.list('vms-ceph', 'baldar').filter(({ volid }) => volid.endsWith('-cloudinit'));
+      assert.ok(drives.some(({ volid }) => volid === named));
+      for (const { volid } of drives) await console.run(['pvesm', 'free', volid], 'baldar');
+    });
+
     it('does not give the data disks to an empty cluster unasked', async () => {
       for (const command of ['rebuild', 'up'])
         assert.match(await engine.exits(2, command, '--yes'), new RegExp(`earlier cluster[^]*${command} --empty`));

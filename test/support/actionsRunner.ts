@@ -99,7 +99,7 @@ export class ActionsRunner {
     writeFileSync(event, JSON.stringify(github.event));
     const env = {
       // With the lab's Pulumi on PATH, install scripts of the providers would download their plugins.
-      ...(isInstall ? { ...process.env, npm_config_prefer_offline: 'true' } : this.setup.machine),
+      ...(isInstall ? process.env : this.setup.machine),
       ...this.setup.github.environment(),
       GITHUB_TOKEN: undefined,
       CI: 'true',

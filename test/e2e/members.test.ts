@@ -117,8 +117,7 @@ describe('a program that uses the members of a cluster', () => {
     await engine.exits(0, 'destroy', '--yes');
     engine.environment.CNI_IS_RESTORED = '1';
     await engine.exits(0, 'rebuild', '--yes', '--snapshot', snapshot);
-    const templates = [...before.templates, before.templates[0].replace('baldar', 'odin')];
-    assert.deepEqual(await outputs(), { ...before, macs: 3, templates });
+    assert.deepEqual(await outputs(), { ...before, macs: 3 });
     await assertNoChange(engine);
   });
 

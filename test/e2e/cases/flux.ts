@@ -116,9 +116,6 @@ export function testFlux(engine: EngineLab): void {
     setKey(engine, 'cilium.chart', 'lab/charts/cilium');
     for (const key of ['healthTimeout', 'healthTries']) setKey(engine, `rollout.${key}`, undefined);
     setKey(engine, 'rollout.suspendFlux', ['suspended']);
-    if (clusterVms(engine).length === 0) await buildCluster(engine, 'up');
-    // The earlier gate needs the condition of the namespace, which a direct pulumi up does not write.
-    else await engine.exits(0, 'up');
     repository = join(dirname(engine.project), 'home');
     git(dirname(repository), 'init', '--quiet', '--initial-branch', 'main', repository);
     commit('1');
@@ -132,6 +129,9 @@ export function testFlux(engine: EngineLab): void {
   });
 
   it('open the gate of a cluster that has never had a rollout', async () => {
+    if (clusterVms(engine).length === 0) await buildCluster(engine, 'up');
+    // The earlier gate needs the condition of the namespace, which a direct pulumi up does not write.
+    else await engine.exits(0, 'up');
     await installFlux();
     await becomes(() => versionOf('gated'), '1');
     const health = await engine.proxOps('health', '--wait');

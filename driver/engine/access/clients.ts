@@ -21,5 +21,6 @@ export async function talosOf(stack: ReadableStack): Promise<TalosCli> {
 
 /** The same for a caller that has read the state already. Until its first update, an adopted stack has no outputs. */
 export function talosIn(stack: ReadableStack, state: Pick<StackState, 'outputs' | 'resources'>): TalosCli {
-  return clusterPorts(stack).talos(String(state.outputs()['talosconfig'] ?? credentialsIn(state).talosconfig));
+  const output = state.outputs()['talosconfig'] as string | undefined;
+  return clusterPorts(stack).talos(output ?? credentialsIn(state).talosconfig ?? '');
 }

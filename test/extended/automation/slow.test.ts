@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { REPOSITORY } from '../../support/stack-files';
 
-/** A fake of npm and npx. Three suites with real machines at the same time fail. */
+/** A fake of npm and npx. Two suites with real machines at the same time fail. */
 const SUITE = `case "$*" in
-  *real/* | *test:vm) for place in a b none; do mkdir $place && break; done; sleep 0.02; rmdir $place; [ $place != none ] || exit 1 ;;
+  *real/* | *test:vm) mkdir cluster && sleep 0.02 && rmdir cluster || exit 1 ;;
   *e2e/tutorial*) eval "$TUTORIAL" ;;
 esac
 echo '  2 passing (1s)'`;
@@ -34,7 +34,7 @@ describe('npm run test:slow', () => {
     return spawnSync('bash', [join(root, '.ci/slow'), ...names], { env, encoding: 'utf8' });
   }
 
-  it('runs every suite once, and only two with real machines at a time', () => {
+  it('runs every suite once, and only one with real machines at a time', () => {
     const { status, stdout } = slow({});
     // The last release is part of the gate.
     const releases = ['compat/format1', 'compat/adopted0.8'];

@@ -60,6 +60,8 @@ export function testFlux(engine: EngineLab): void {
   let repository: string;
   let server: Server;
   let stopFlux: (() => Promise<void>) | undefined;
+  /** The monitor allows no outage of etcd, and an earlier cluster of the lab may have replaced its only control plane. */
+  let since: number;
 
   function commit(version: string, namespaceOfFragile = 'default'): void {
     const write = (file: string, object: object): void => {
@@ -111,6 +113,7 @@ export function testFlux(engine: EngineLab): void {
   }
 
   before(async () => {
+    since = Date.now();
     await buildFlux();
     setKey(engine, 'gitops', undefined);
     setKey(engine, 'cilium.chart', 'lab/charts/cilium');
@@ -153,7 +156,7 @@ export function testFlux(engine: EngineLab): void {
     assert.equal(code, 0, output);
     assert.equal(await versionOf('fragile', 'later'), '2');
     for (const name of ['gated', 'suspended']) await becomes(() => versionOf(name), '2');
-    await assertInvariants(engine);
+    await assertInvariants(engine, since);
   });
 
   it('have installed everything behind the gate when a rebuild ends', async () => {

@@ -1,8 +1,8 @@
 /**
  * `npm run lint:renovate` checks the preset of `ci init` and renovate.json5 with Renovate itself.
  *
- * Renovate has hundreds of packages and needs a newer Node, so it is not a dependency. Both are installed into the tool cache,
- * which needs the network once.
+ * Renovate has hundreds of packages and supports only one major release of Node, so it is not a dependency. Both are
+ * installed into the tool cache, which needs the network once.
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';

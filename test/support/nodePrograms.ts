@@ -4,8 +4,10 @@ import { delimiter, dirname, join } from 'node:path';
 import { satisfies } from 'semver';
 import { defaultCacheDirectory } from '../../tools/locations';
 
-/** For machines whose own Node is too old for Renovate or npm. conda-forge and npm both have this version. */
+/** conda-forge and npm both have the versions that are pinned here. */
 const NODE = '26.10.0';
+/** For a program that does not support the machine's own Node. Renovate supports only one major release. */
+const NODES = [NODE, '24.16.0'];
 /** Of the oldest minor release that package.json allows. */
 const OLDEST_NODE = '20.19.6';
 export const NPM_INSTALL = [
@@ -31,9 +33,9 @@ export function pathWithNpm(version: string, rest = process.env.PATH): string {
 export function nodeFor(home: string, program: string): string {
   const { engines } = JSON.parse(readFileSync(join(home, 'node_modules', program, 'package.json'), 'utf8'));
   if (satisfies(process.version, engines.node)) return process.execPath;
-  if (!satisfies(NODE, engines.node))
-    throw new Error(`${__filename}: expected NODE to match ${engines.node}, as ${program} requires, found ${NODE}`);
-  return pinnedNode();
+  const version = NODES.find((one) => satisfies(one, engines.node));
+  if (!version) throw new Error(`${program} requires Node ${engines.node}. Add one to NODES in ${__filename}.`);
+  return pinnedNode(version);
 }
 
 export function oldestNode(): string {

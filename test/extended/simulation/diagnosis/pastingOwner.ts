@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';
 import type { Command } from 'commander';
 import type { Backup } from '../../../../lab/proxmox/vm/model.js';
 import type { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
@@ -6,14 +7,13 @@ import { product } from '../../../simulation/product';
 import { type Belongings, BY_HAND, freeIdFor, repair } from './byHand';
 import type { End } from './troubles';
 
+const { runningCommandOf } = product('build/driver/cli/action');
 const { buildProgram } = product('build/driver/cli/program');
 const { checkSituation } = product('build/driver/cli/situation/check');
 
 const ROUNDS = 40;
 /** A command ends its line. */
 const COMMAND = /(?:run on (?<host>[a-z]+): (?<shell>.+)|(?<words>(?:npx prox-ops|kubectl|talosctl) .+))$/;
-/** The photos of the simulation are on a user volume. */
-const ADDS_FLAG = /If it is on a user volume of that disk, nothing is lost: .* with (--set \S+)$/;
 /** Advice under a condition that no case here meets. */
 const NOT_MET = /If a patch is the cause|To see the whole plan|To let (it|one of them) follow the active release/;
 /** They need the real Pulumi or talosctl. Their line is only parsed. */
@@ -41,7 +41,6 @@ export class PastingOwner implements Belongings {
   readonly story: string[] = [];
   /** For a trouble that the simulated world cannot end. */
   cure: { says: RegExp; end: End } | undefined;
-  private lastCommand = '';
 
   constructor(readonly site: ProxmoxHistory) {}
 
@@ -102,9 +101,7 @@ export class PastingOwner implements Belongings {
         ?.groups ?? {};
     if (shell !== undefined && !says && !isCure)
       for (const command of shell.split(' && ')) await this.onHost(command, host);
-    const flag = ADDS_FLAG.exec(line)?.[1];
-    for (const command of flag ? [`${this.lastCommand} ${flag}`] : (words?.split(' && ') ?? [])) {
-      this.lastCommand = command;
+    for (const command of words?.split(' && ') ?? []) {
       this.story.push(`$ ${command}`);
       const refusal = await this.paste(wordsOf(command));
       if (refusal !== undefined) return refusal;
@@ -152,7 +149,12 @@ export class PastingOwner implements Belongings {
       ([options[key] ?? []].flat() as (string | number)[]).flatMap((value) => [`--${key}`, `${value}`]),
     );
     const first = events.length;
-    const { exitCode, output } = await this.site.run([...path.split(' '), ...args, ...flags]);
+    // As in the command's own process, advice repeats its flags.
+    const announced = runEnvironment({ command: runningCommandOf(path, options) });
+    Object.assign(process.env, announced);
+    const { exitCode, output } = await this.site.run([...path.split(' '), ...args, ...flags]).finally(() => {
+      for (const name of Object.keys(announced)) delete process.env[name];
+    });
     const ofNodes = events.slice(first).flatMap((event) => (event.type === 'node.finished' && event.message) || []);
     return exitCode === 0 ? undefined : [...ofNodes, output].join('\n');
   }
@@ -172,7 +174,7 @@ function firstAdvice(printed: string, cure = COMMAND): { problem: string; steps:
     .map((line) => line.trim())
     .filter((line) => !NOT_MET.test(line));
   const first = lines.findIndex((line) =>
-    [COMMAND, ADDS_FLAG, cure, ...BY_HAND.map(([says]) => says)].some((one) => one.test(line)),
+    [COMMAND, cure, ...BY_HAND.map(([says]) => says)].some((one) => one.test(line)),
   );
   if (first < 0) return { problem: printed, steps: [] };
   let end = first + 1;

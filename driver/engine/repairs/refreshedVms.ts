@@ -1,5 +1,5 @@
 import { nodeOfResource } from '../../run/urn';
-import { lostInRefresh, NOT_REFRESHED } from '../vms/appliedVm';
+import { lostInRefresh, withApplied } from '../vms/appliedVm';
 import { type Deployment, editedOutputs, type StateEntry } from '../state/deployment';
 import { StackState, VM_TYPE } from '../state/state';
 
@@ -18,7 +18,7 @@ export function restoreRefreshedVms(exported: Deployment, report: (what: string)
     const node = nodeOfResource(entry.urn, entry.parent);
     const lost = node === undefined ? {} : lostInRefresh(state, node);
     if (Object.keys(lost).length === 0) continue;
-    entry.inputs = { ...entry.inputs, ...lost, ...NOT_REFRESHED };
+    Object.assign(entry, withApplied(entry, { ...entry.inputs, ...lost }));
     // Notes in the description would replace the VM.
     if ('description' in lost) entry.outputs = editedOutputs({ ...entry.outputs, description: lost['description'] });
     if ('started' in lost) entry.outputs = editedOutputs({ ...entry.outputs, started: true });

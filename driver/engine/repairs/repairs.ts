@@ -19,7 +19,7 @@ import {
   withRenewed,
   withTokenSince,
 } from './credentials';
-import { NOT_REFRESHED } from '../vms/appliedVm';
+import { withApplied } from '../vms/appliedVm';
 import { credentialsIn, withOutputs, withoutBootstrap } from './unfinishedBuild';
 import { Blocked } from '../../run/exit';
 
@@ -85,7 +85,7 @@ export function recordVms(
       const live = entry.type === VM_TYPE ? vms.get(nodeOfResource(entry.urn, entry.parent) ?? '') : undefined;
       if (!live) return entry;
       const outputs = editedOutputs(overlaid(entry.outputs, live) as Record<string, unknown>);
-      return { ...entry, inputs: { ...entry.inputs, ...live, ...NOT_REFRESHED }, outputs };
+      return { ...withApplied(entry, { ...entry.inputs, ...live }), outputs };
     }),
   );
 }

@@ -8,9 +8,6 @@ import { NODE_READY_TYPE, type StackState, VM_TYPE } from '../state/state';
 
 type State = Pick<StackState, 'ofNode'>;
 
-/** In every update, the provider lists its defaults in each block of the inputs. `pulumi refresh` removes the empty lists. */
-export const NOT_REFRESHED = { __defaults: [] };
-
 export function inputsOf(state: State, node: string, type: string): Mapping | undefined {
   return plain(state.ofNode(node).find((one) => one.type === type)?.inputs) as Mapping | undefined;
 }
@@ -34,7 +31,7 @@ export function lostInRefresh(state: State, node: string): Mapping {
   );
   if (!vm || !ready?.inputs['hardware']) return {};
   const notes = withoutNotes(vm);
-  if (!isRefreshed(vm.inputs)) return notes;
+  if (!isRefreshed(state, node)) return notes;
   const [inputs, hardware] = [mapping(plain(vm.inputs)), mapping(plain(ready.inputs['hardware']))];
   const { host, name, vmName = name } = mapping(plain(ready.inputs['node']));
   return {
@@ -56,8 +53,18 @@ function withoutNotes({ inputs, outputs }: Pick<StateEntry, 'inputs' | 'outputs'
   return description !== undefined && [given, read].some(hasNotes) ? { description } : {};
 }
 
-export function isRefreshed(inputs: Mapping): boolean {
-  return ![inputs, ...Object.values(inputs)].some((block) => isDeepStrictEqual(mapping(block)['__defaults'], []));
+/**
+ * Whether `pulumi refresh` has written the inputs of a node's VM last. In an update, the engine lists the dependencies of each
+ * input, and a refresh removes the empty lists. The inputs themselves show no such trace with every version of the plugin.
+ */
+export function isRefreshed(state: State, node: string): boolean {
+  const vm = state.ofNode(node).find(({ type }) => type === VM_TYPE) as StateEntry | undefined;
+  return Object.values(vm?.propertyDependencies ?? {}).every((urns) => listOf(urns).length > 0);
+}
+
+/** A VM's entry with these inputs, which count as applied until the next refresh. */
+export function withApplied(entry: StateEntry, inputs: Mapping): StateEntry {
+  return { ...entry, inputs, propertyDependencies: { ...entry.propertyDependencies, name: [] } };
 }
 
 /** Differences that are not reported, because they mean nothing to an existing VM. The provider would restart it for them. */

@@ -2,7 +2,7 @@ import { keyOf, serialOf } from '@prox-ops/operations/clients/diskSlots';
 import { type DataDiskOrder, holderId, volumeOwnerId } from '@prox-ops/operations/dataDisk/holder';
 import { UNKNOWN } from '@prox-ops/operations/lifecycle/diff';
 import { isMapping, listOf, mapping, type Mapping } from '../../../config/reading/values';
-import { NOT_REFRESHED } from './appliedVm';
+import { withApplied } from './appliedVm';
 import { editedOutputs, type StateEntry } from '../state/deployment';
 import { DATA_DISK_TYPE } from '../state/state';
 
@@ -26,8 +26,9 @@ export function asDescribed(entry: StateEntry, created: CreatedVm, properties?: 
     const completed = wanted.map(([key, value]): [string, unknown] => [key, complete(value, entry.outputs?.[key])]);
     return Object.fromEntries([...kept, ...completed].filter(([, value]) => value !== undefined));
   };
-  const inputs = { ...NOT_REFRESHED, ...described('inputs', (wanted) => wanted) };
-  return { ...entry, inputs, outputs: editedOutputs(described('outputs', asRead)) };
+  // Without this list, the provider would take old inputs for its defaults.
+  const inputs = { __defaults: [], ...described('inputs', (wanted) => wanted) };
+  return { ...withApplied(entry, inputs), outputs: editedOutputs(described('outputs', asRead)) };
 }
 
 /**

@@ -105,7 +105,7 @@ export function recordedOf(state: Pick<StackState, 'ofNode' | 'dataVolumes'>, na
     release,
     taints,
     vm,
-    isVmUnsure: vm !== undefined && !joined['hardware'] && isRefreshed(vm),
+    isVmUnsure: vm !== undefined && !joined['hardware'] && isRefreshed(state, name),
     configuration: appliedConfiguration(state, name),
     volumes: state.dataVolumes(name),
   };

@@ -137,9 +137,9 @@ export function inputsFromState(inputs: PropertyMap, state: PropertyMap): Proper
     const value = state[name];
     if (name !== DEFAULTS && value !== undefined && value !== null) result[name] = inputFromState(input, value);
   }
-  // As in the bridge: a default that has changed is none any more, and an empty list is removed.
+  // As in the bridge: a default that has changed is none any more.
   const defaults = texts(inputs[DEFAULTS]).filter((name) => equal(inputs[name], result[name]));
-  return defaults.length > 0 ? { ...result, [DEFAULTS]: defaults } : result;
+  return DEFAULTS in inputs ? { ...result, [DEFAULTS]: defaults } : result;
 }
 
 function inputFromState(input: Value | undefined, value: Value): Value {

@@ -120,10 +120,16 @@ describe('a change by hand', () => {
   });
 
   describe('that a refresh has read', () => {
-    const stateOf = (inputs: Record<string, unknown>, hardware?: object) => ({
+    const stateOf = (inputs: Record<string, unknown>, hardware?: object, isUpdated = false) => ({
       dataVolumes: () => ({}),
       ofNode: () => [
-        { urn: 'vm', type: VM_TYPE, inputs, outputs: inputs },
+        {
+          urn: 'vm',
+          type: VM_TYPE,
+          inputs,
+          outputs: inputs,
+          propertyDependencies: { description: ['schematic'], ...(isUpdated && { name: [] }) },
+        },
         { urn: 'gate', type: NODE_READY_TYPE, inputs: { node: targetOf(wanted), hardware } },
       ],
     });
@@ -136,23 +142,31 @@ describe('a change by hand', () => {
       });
     });
 
+    it('is found although the plugin keeps the empty lists of its defaults', () => {
+      const read = { ...SMALL, __defaults: [], memory: { ...SMALL.memory, __defaults: [] } };
+      assert.deepEqual(lostInRefresh(stateOf(read, VM), NODE), { memory: VM.memory });
+    });
+
     it('is found in arguments that no stack file has, and after an empty slot', () => {
       const read = { memory: { hugepages: '2' }, networkDevices: [{}, null, { bridge: 'vmbr1' }] };
       assert.deepEqual(changedProperties(read, { memory: {}, networkDevices: [{}] }), ['memory', 'networkDevices']);
     });
 
     it('is not looked for after an update, or in the state of an earlier release', () => {
-      assert.deepEqual(lostInRefresh(stateOf({ ...SMALL, smbios: { __defaults: [] } }, VM), NODE), {});
+      assert.deepEqual(lostInRefresh(stateOf(SMALL, VM, true), NODE), {});
       assert.deepEqual(lostInRefresh(stateOf(SMALL), NODE), {});
     });
 
     it('may be the cause of another size in the state of an earlier release', () => {
-      const found = (inputs: Record<string, unknown>): string[] => {
+      const found = (isUpdated: boolean): string[] => {
         const sides = sidesOf({ options: plannedOptions(SMALL) });
-        const recorded = { ...recordedOf(stateOf(inputs), NODE)!, release: sides.recorded.release };
+        const recorded = {
+          ...recordedOf(stateOf(SMALL, undefined, isUpdated), NODE)!,
+          release: sides.recorded.release,
+        };
         return findManualChanges(SOURCES, { ...sides, recorded }).map(({ difference }) => difference.setting);
       };
-      assert.deepEqual([found(SMALL), found({ ...SMALL, __defaults: [] })], [['memory'], []]);
+      assert.deepEqual([found(false), found(true)], [['memory'], []]);
     });
 
     it('is an edit once it is kept, although the provider reports nothing', () => {

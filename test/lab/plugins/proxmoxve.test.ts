@@ -110,15 +110,12 @@ describe('proxmoxve plugin', () => {
     });
   });
 
-  it('keeps its defaults in a refresh, and removes only their empty lists', async () => {
+  it('keeps its defaults in a refresh, and their lists', async () => {
     const vm = await createClone(8189, { operatingSystem: { type: 'l26' } });
     const { inputs } = (await plugin.read(VM, vm, vm.inputs))!;
     assert.deepEqual(inputs['watchdog'], { action: 'none', enabled: false, model: 'i6300esb' });
     assert.ok((inputs['__defaults'] as string[]).includes('watchdog'));
-    assert.deepEqual(
-      [vm.inputs['operatingSystem'], inputs['operatingSystem']],
-      [{ type: 'l26', __defaults: [] }, { type: 'l26' }],
-    );
+    for (const one of [vm.inputs, inputs]) assert.deepEqual(one['operatingSystem'], { type: 'l26', __defaults: [] });
   });
 
   describe('Diff', () => {

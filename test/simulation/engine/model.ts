@@ -13,8 +13,14 @@ export interface Entry {
   /** Only the order of these times counts. */
   created?: string;
   dependencies?: string[];
+  /** Only one of its empty lists, which a refresh removes. */
+  propertyDependencies?: Record<string, string[]>;
   /** Its replacement exists, and the end of an update deletes this old copy. */
   delete?: true;
+}
+
+function registered(inputs: Entry['inputs']): Pick<Entry, 'inputs' | 'propertyDependencies'> {
+  return { inputs, propertyDependencies: { name: [] } };
 }
 
 /** A provider failed after it had made the resource. */
@@ -160,7 +166,7 @@ export class EngineModel {
   /** The engine also stores inputs in which the provider sees no difference. */
   private noteInputs(goal: Goal, old: Entry): void {
     const inputs = this.inputsOf(goal, old);
-    this.entries = this.entries.map((entry) => (entry === old ? { ...old, inputs } : entry));
+    this.entries = this.entries.map((entry) => (entry === old ? { ...old, ...registered(inputs) } : entry));
   }
 
   private noteDependencies({ urn, dependencies }: Goal): void {
@@ -215,7 +221,7 @@ export class EngineModel {
       const others = this.entries.filter((one) => one.urn !== urn || one.delete === true);
       const last = Math.max(0, ...this.entries.map((one) => Date.parse(one.created ?? '') || 0));
       const created = new Date(last + 1000).toISOString();
-      this.entries = [...others, { ...entry, created, inputs, outputs: { ...inputs, ...outputs } }];
+      this.entries = [...others, { ...entry, created, ...registered(inputs), outputs: { ...inputs, ...outputs } }];
     };
     const act = (): Promise<Made> => provider.create(inputs).catch((error: unknown) => this.keepHalfMade(error, save));
     save((await this.perform('creating', step, inputs, act)) as Made);
@@ -234,7 +240,7 @@ export class EngineModel {
       goal.provider.update?.(inputs, old.outputs, old.inputs) ?? Promise.resolve();
     const more = (await this.perform('updating', step, inputs, act)) as object | undefined;
     const outputs = { ...old.outputs, ...inputs, ...more };
-    const whole: Entry = { ...old, inputs, outputs };
+    const whole: Entry = { ...old, ...registered(inputs), outputs };
     delete whole.initErrors;
     this.entries = this.entries.map((entry) => (entry === old ? whole : entry));
   }

@@ -118,8 +118,7 @@ export class SimulatedHistory implements HistorySite {
       const vm = entry.type === VM_TYPE ? world.machines.vms.get(Number(entry.id)) : undefined;
       if (!vm?.inputs) return entry;
       const inputs = readVm(world, vm, entry.inputs);
-      delete inputs['__defaults'];
-      return { ...entry, inputs, outputs: readVm(world, vm, entry.outputs) };
+      return { ...entry, inputs, propertyDependencies: {}, outputs: readVm(world, vm, entry.outputs) };
     });
   }
 

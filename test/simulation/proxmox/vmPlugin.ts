@@ -129,7 +129,7 @@ function withDrive(node: string | undefined, inputs: Properties, env: Process['e
 export async function refreshed(hosts: Hosts, process: Process, entry: Entry): Promise<Entry | undefined> {
   const known = { id: entry.id, properties: entry.outputs as PropertyMap, inputs: entry.inputs as PropertyMap };
   const found = await resourceOf(hosts, process).read({ ...CALL, ...known });
-  return found && { ...entry, inputs: found.inputs, outputs: found.properties };
+  return found && { ...entry, inputs: found.inputs, propertyDependencies: {}, outputs: found.properties };
 }
 
 /** What `pulumi import` records of the VM that these inputs describe. */

@@ -28,7 +28,13 @@ describe('notes that pulumi refresh has read from a VM whose node has an encrypt
     const urn = `urn:pulumi:home::prox-ops::prox-ops:node:TalosNode$${VM_TYPE}::c1-vm`;
     const parent = 'urn:pulumi:home::prox-ops::prox-ops:node:TalosNode::c1';
     const entries = [
-      { type: VM_TYPE, urn, parent, inputs: { description: `${own}\n\nIn the cellar.`, __defaults: [] } },
+      {
+        type: VM_TYPE,
+        urn,
+        parent,
+        inputs: { description: `${own}\n\nIn the cellar.` },
+        propertyDependencies: { name: [] },
+      },
       { type: NODE_READY_TYPE, urn: 'ready', inputs: { hardware: {} } },
     ];
     const file = { config: { 'prox-ops:talos': talosWith(encrypted) } };

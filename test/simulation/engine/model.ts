@@ -19,7 +19,8 @@ export interface Entry {
   delete?: true;
 }
 
-function registered(inputs: Entry['inputs']): Pick<Entry, 'inputs' | 'propertyDependencies'> {
+/** What an update stores of a resource's inputs. */
+export function registered(inputs: Entry['inputs']): Pick<Entry, 'inputs' | 'propertyDependencies'> {
   return { inputs, propertyDependencies: { name: [] } };
 }
 

@@ -12,7 +12,7 @@ import { product } from '../product';
 import { ProxmoxResources } from '../proxmox/resources';
 import { stepPortsOf } from '../world/stepPorts';
 import { PREFIX, SHARED_PARENTS } from './backend';
-import { type EngineModel, type Entry, type Goal, type Provider, type Step, UNKNOWN } from './model';
+import { type EngineModel, type Entry, type Goal, type Provider, registered, type Step, UNKNOWN } from './model';
 import { describeNodes, NODE_TYPE, planFor, VM_TYPE } from './program';
 import { vmProvider } from './providers';
 import { deletions, refuseBrokenState, refuseTargets, targeted } from './targets';
@@ -187,7 +187,7 @@ export class WholeStack {
         type,
         id: idOfGoal(goal),
         ...(parent !== undefined && { parent }),
-        inputs,
+        ...registered(inputs),
         outputs: inputs,
         dependencies,
       };

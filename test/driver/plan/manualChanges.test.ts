@@ -144,7 +144,7 @@ describe('a change by hand', () => {
 
     it('is found although the plugin keeps the empty lists of its defaults', () => {
       const read = { ...SMALL, __defaults: [], memory: { ...SMALL.memory, __defaults: [] } };
-      assert.deepEqual(lostInRefresh(stateOf(read, VM), NODE), { memory: VM.memory });
+      assert.deepEqual(lostInRefresh(stateOf(read, VM), NODE), { memory: { dedicated: wanted.hardware.memory } });
     });
 
     it('is found in arguments that no stack file has, and after an empty slot', () => {

@@ -9,7 +9,7 @@ import type { FailedRelease } from '../../driver/plan/failedReleases';
 import type { LoggedEvent } from '../../driver/run/events';
 import type { RunLog } from '../../driver/run/runLog';
 import { nodeName } from './adopted/shapes';
-import type { Entry } from './engine/model';
+import { type Entry, registered } from './engine/model';
 import { accessOf, describeNodes, VM_TYPE } from './engine/program';
 import { schematicIdOf, WholeStack } from './engine/wholeStack';
 import { Backend } from './engine/backend';
@@ -471,6 +471,6 @@ function buildEntries(world: World, file: StackFile, nodes: string[]): Entry[] {
     const inputs = provider.check?.(given) ?? given;
     const all = { ...inputs, ...Object.fromEntries(Object.entries(ids).map(([key, vm]) => [key, vmIdOf(vm)])) };
     const id = type.endsWith('VmLegacy') ? String(inputs['vmId']) : urn;
-    return { urn, type, id, ...(parent !== undefined && { parent }), inputs: all, outputs: all };
+    return { urn, type, id, ...(parent !== undefined && { parent }), ...registered(all), outputs: all };
   });
 }

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { StackState } from '../../driver/engine/state/state';
+import { isRefreshed } from '../../driver/engine/vms/appliedVm';
 import type { HandmadeNode, HandmadeSpec } from '../../lab/handmade/spec';
 import type { LabNetwork } from '../../lab/world/network';
 import { editStack, setKey } from './engine-cluster';
@@ -76,6 +78,8 @@ export async function adoptAndUpdate(lab: HandmadeLab, args: string[] = [], befo
   const output = await lab.adopt(0, ...args);
   assert.deepEqual(lab.writes(), earlier);
   assert.equal(rawStack(lab.engine.stackFile)['adopted'], undefined);
+  const state = new StackState(JSON.parse(await lab.engine.pulumiSucceeds('stack', 'export')));
+  for (const { name } of lab.spec.nodes) assert.equal(isRefreshed(state, name), false, name);
   beforeUp?.();
   await lab.proxOps(0, 'up');
   assert.deepEqual(await machines(), before);

@@ -54,15 +54,15 @@ function withoutNotes({ inputs, outputs }: Pick<StateEntry, 'inputs' | 'outputs'
 }
 
 /**
- * Whether `pulumi refresh` has written the inputs of a node's VM last. In an update, the engine lists the dependencies of each
- * input, and a refresh removes the empty lists. The inputs themselves show no such trace with every version of the plugin.
+ * Whether the inputs of a node's VM come from `pulumi refresh`. An update stores a list of dependencies for each input, and most
+ * lists are empty. A refresh removes the empty ones. That is the engine's doing, so it holds for every version of the plugin.
  */
 export function isRefreshed(state: State, node: string): boolean {
   const vm = state.ofNode(node).find(({ type }) => type === VM_TYPE) as StateEntry | undefined;
   return Object.values(vm?.propertyDependencies ?? {}).every((urns) => listOf(urns).length > 0);
 }
 
-/** A VM's entry with these inputs, which count as applied until the next refresh. */
+/** A VM's entry with these inputs as applied. `isRefreshed` needs one empty list, and `name` depends on no resource. */
 export function withApplied(entry: StateEntry, inputs: Mapping): StateEntry {
   return { ...entry, inputs, propertyDependencies: { ...entry.propertyDependencies, name: [] } };
 }

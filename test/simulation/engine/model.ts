@@ -13,7 +13,7 @@ export interface Entry {
   /** Only the order of these times counts. */
   created?: string;
   dependencies?: string[];
-  /** Only one of its empty lists, which a refresh removes. */
+  /** The model keeps a single empty list here. An update stores it and a refresh removes it: see `isRefreshed`. */
   propertyDependencies?: Record<string, string[]>;
   /** Its replacement exists, and the end of an update deletes this old copy. */
   delete?: true;

@@ -70,6 +70,6 @@ describe('plugin protocol', () => {
       { name: 'n', source: { id: 1 }, [DEFAULTS]: [] },
       { name: 'm', size: 3, source: { id: 2, x: 1 } },
     );
-    assert.deepEqual(refreshed, { name: 'm', source: { id: 2 } });
+    assert.deepEqual(refreshed, { name: 'm', source: { id: 2 }, [DEFAULTS]: [] });
   });
 });

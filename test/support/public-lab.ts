@@ -58,7 +58,11 @@ export async function assertNothingToDo(lab: HandmadeLab): Promise<void> {
 
 /** Runs `adopt`, which must name no loss, and `up`. Then the plan must be empty. */
 export async function adoptUnnoticed(lab: HandmadeLab, args: string[] = []): Promise<void> {
-  assert.doesNotMatch(await adoptAndUpdate(lab, args), /✗/);
+  const output = await adoptAndUpdate(lab, args, async () => {
+    const state = new StackState(JSON.parse(await lab.engine.pulumiSucceeds('stack', 'export')));
+    for (const { name } of lab.spec.nodes) assert.equal(isRefreshed(state, name), false, name);
+  });
+  assert.doesNotMatch(output, /✗/);
   await assertNothingToDo(lab);
 }
 
@@ -66,7 +70,7 @@ export async function adoptUnnoticed(lab: HandmadeLab, args: string[] = []): Pro
  * `adopt` writes to no API. The first `up` gives each VM only tags, notes and a startup order, and no machine notices anything.
  * @param beforeUp what the owner does in between. @returns what `adopt` has printed.
  */
-export async function adoptAndUpdate(lab: HandmadeLab, args: string[] = [], beforeUp?: () => void): Promise<string> {
+export async function adoptAndUpdate(lab: HandmadeLab, args: string[] = [], beforeUp?: () => unknown): Promise<string> {
   const machines = () =>
     Promise.all(
       lab.spec.nodes.map(async (node) => {
@@ -78,9 +82,7 @@ export async function adoptAndUpdate(lab: HandmadeLab, args: string[] = [], befo
   const output = await lab.adopt(0, ...args);
   assert.deepEqual(lab.writes(), earlier);
   assert.equal(rawStack(lab.engine.stackFile)['adopted'], undefined);
-  const state = new StackState(JSON.parse(await lab.engine.pulumiSucceeds('stack', 'export')));
-  for (const { name } of lab.spec.nodes) assert.equal(isRefreshed(state, name), false, name);
-  beforeUp?.();
+  await beforeUp?.();
   await lab.proxOps(0, 'up');
   assert.deepEqual(await machines(), before);
   const ofNodes = `^(talos|kubernetes)|/qemu/(${lab.spec.nodes.map(({ vmid }) => vmid).join('|')})\\b(?!/config$)`;

@@ -185,7 +185,7 @@ async function recordResult({ project, run, view, config, files, isNew }: UpRun,
   if (isNew) await addOwnershipTags(view, { report: log.reconciled, signal });
   if (!(await view.state()).hasCredentials()) throw new CommandError(withoutExports());
   if (seen.hasChanged && config.addons.driverAccess)
-    await bestEffort(log, 'condition', async () => reportBuilt(await connectKubernetes(stack, config), Date.now()));
+    await bestEffort(log, 'condition', async () => reportBuilt(await connectKubernetes(stack, config)));
   await new RunBackups(project, stack, log).after();
 }
 

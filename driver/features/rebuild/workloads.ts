@@ -41,7 +41,7 @@ export async function awaitWorkloads(
   const probe = probeOnRequest(cluster, access, signal);
   const context = { session: cluster, access, settings: stepSettings(config), clock, probe };
   try {
-    await reportBuilt(cluster.kubernetes, clock.now());
+    await reportBuilt(cluster.kubernetes);
     const health = await awaitRestored(context, {
       signal,
       report: log.progress,

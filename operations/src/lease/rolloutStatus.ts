@@ -44,10 +44,13 @@ export async function readRolloutStatus(kubernetes: Kubernetes): Promise<Conditi
   return own?.status?.conditions?.find(({ type }) => type === IN_PROGRESS);
 }
 
-/** Gives a new namespace the condition. Flux takes a missing field for an error, so its gate would never open. */
-export async function reportBuilt(kubernetes: Kubernetes, now: number): Promise<void> {
+/**
+ * Gives a new namespace the condition. Flux takes a missing field for an error, so its gate would never open.
+ * With the present time, it would look like the end of a rollout, and no check would wait for what is behind the gate.
+ */
+export async function reportBuilt(kubernetes: Kubernetes): Promise<void> {
   if (await readRolloutStatus(kubernetes)) return;
-  await reportRolloutStatus(kubernetes, { inProgress: false, reason: 'Done', message: 'no rollout yet', since: now });
+  await reportRolloutStatus(kubernetes, { inProgress: false, reason: 'Done', message: 'no rollout yet', since: 0 });
 }
 
 /** Keeps drivers off a node until it is replaced. @returns false when the node had the label already. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from '../../../operations/src/lifecycle/steps';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { fluxProblems } from '../../../operations/src/checks/flux';
+import { reportBuilt } from '../../../operations/src/lease/rolloutStatus';
 import { expectStepError } from '../support/expectStepError';
 import { World, type Run } from '../support/world';
 
@@ -50,17 +51,29 @@ describe('Flux during a rollout', () => {
       status: { conditions: [{ type: 'RolloutInProgress', status, lastTransitionTime }] },
     });
 
+  const unfinished = async () => (await fluxProblems(world.kubernetes, 0)).problems.map(({ object }) => object).sort();
+
   it('has failed at a gate that no rollout has closed, and also after its first try since the last rollout', async () => {
     const failedAt = (lastTransitionTime: string) =>
       kustomization('gate', [{ ...late('Namespace/prox-ops')[0], lastTransitionTime }], AFTER_ROLLOUT);
-    const failed = async () => (await fluxProblems(world.kubernetes, 0)).problems.map(({ object }) => object);
     failedAt('2026-11-21T11:59:00Z');
-    assert.deepEqual(await failed(), ['Kustomization flux/gate']);
+    assert.deepEqual(await unfinished(), ['Kustomization flux/gate']);
     gate('False');
-    assert.deepEqual(await failed(), []);
+    assert.deepEqual(await unfinished(), []);
     failedAt('2026-11-21T12:09:00Z');
-    assert.deepEqual(await failed(), ['Kustomization flux/gate']);
+    assert.deepEqual(await unfinished(), ['Kustomization flux/gate']);
   });
+
+  for (const [title, conditions] of Object.entries({ runs: AT_WORK, 'has timed out': late('Namespace/prox-ops') }))
+    it(`is waited for behind the gate of a new cluster, whose health check ${title} since before the build ended`, async () => {
+      const lastTransitionTime = new Date(world.clock.now() - 5_000).toISOString();
+      world.kubernetes.put('/api/v1/namespaces/prox-ops', {});
+      const since = conditions.map((condition) => ({ ...condition, lastTransitionTime }));
+      kustomization('gate', since, AFTER_ROLLOUT);
+      kustomization('apps', DEPENDENT, { dependsOn: [{ name: 'gate' }] });
+      await reportBuilt(world.kubernetes);
+      assert.deepEqual(await unfinished(), ['Kustomization flux/apps', 'Kustomization flux/gate']);
+    });
 
   it('finishes its work before the node leaves, and a later failure is new', async () => {
     release('photos', AT_WORK);

@@ -3,7 +3,7 @@ import { namespacedName, type KubeObject } from '../clients/kubernetesObjects.js
 import { listIfAllowed } from '../clients/listIfAllowed.js';
 import { skipped, symptom, verdict, type Check } from '../cluster/check.js';
 import type { Finding } from '../runtime/findings/finding.js';
-import { fluxObjects } from './flux.js';
+import { fluxProblems } from './flux.js';
 
 type Application = KubeObject<
   { syncPolicy?: { automated?: { enabled?: boolean } } },
@@ -23,12 +23,12 @@ export function applicationsCheck(installed: Tool | undefined): Check {
     id: 'repository',
     describe: 'Flux has begun to install the repository, and Argo CD has installed it',
     how: 'Kubernetes: Kustomizations, HelmReleases and Applications',
-    run: async ({ session: { kubernetes }, view }) => {
+    run: async ({ session: { kubernetes }, view, clock }) => {
       const pods = await view.pods();
       const names = pods.map(({ metadata: { labels = {} } }) => labels['app.kubernetes.io/name'] ?? labels['app']);
       const runs = (tool: Tool): boolean => installed === tool || names.some((name = '') => PODS[tool].test(name));
       if (!runs('flux') && !runs('argocd')) return skipped('no Flux and no Argo CD');
-      const awaitsFlux = runs('flux') && (await fluxObjects(kubernetes)).length === 0;
+      const awaitsFlux = runs('flux') && (await fluxProblems(view, clock.now())).count === 0;
       const problems = [
         ...(awaitsFlux ? ['Flux has no Kustomization yet'] : []),
         ...(runs('argocd') ? await argoProblems(kubernetes) : []),

@@ -3,6 +3,7 @@ import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../clie
 import type { Clock } from '../runtime/contract/contract.js';
 import { until, type PollResult, type Watcher } from '../runtime/time/waiting.js';
 import { skipped, verdict, type Check, symptom } from '../cluster/check.js';
+import type { ClusterView } from '../cluster/view.js';
 import type { Finding } from '../runtime/findings/finding.js';
 import { readRolloutStatus } from '../lease/rolloutStatus.js';
 import { checksOurNamespace, fluxCondition, fluxStateOf, nextTryOf, type ReconciledObject } from './fluxState.js';
@@ -106,11 +107,12 @@ export type FluxFinding = Finding & { acceptedAs: string; atWork: boolean };
 
 /** The Kustomizations and HelmReleases that have failed or are at work, and the number of all. */
 export async function fluxProblems(
-  kubernetes: Kubernetes,
+  view: ClusterView,
   now: number,
 ): Promise<{ problems: FluxFinding[]; count: number }> {
+  const { kubernetes } = view.session;
   const lists = WORKLOADS.map(async ({ kind, path }) =>
-    ((await kubernetes.list<ReconciledObject>(path)) ?? []).map((object) => ({ ...object, kind })),
+    (await view.list<ReconciledObject>(path)).map((object) => ({ ...object, kind })),
   );
   const all = (await Promise.all(lists)).flat();
   const rollout = all.some(checksOurNamespace) ? await readRolloutStatus(kubernetes) : undefined;
@@ -154,8 +156,8 @@ function fluxCheckOf(counts: (problem: FluxFinding) => boolean): Check {
     describe: 'every Flux Kustomization and HelmRelease is Ready',
     how: 'Kubernetes: condition Ready of every Kustomization and HelmRelease',
     excusable: true,
-    run: async ({ session, clock }) => {
-      const { problems, count } = await fluxProblems(session.kubernetes, clock.now());
+    run: async ({ view, clock }) => {
+      const { problems, count } = await fluxProblems(view, clock.now());
       if (count === 0) return skipped('no Flux objects');
       return verdict(problems.filter(counts), 'all Flux objects Ready', counted(count, 'Flux object'));
     },

@@ -1,6 +1,7 @@
 import { KubernetesError } from '../clients/kubernetes.js';
 import { baselineOf, type Baseline } from '../cluster/baseline.js';
 import { isBroken } from '../cluster/nodes.js';
+import { ClusterView } from '../cluster/view.js';
 import { readNode } from '../node/cordon.js';
 import { isAcceptedMissing } from '../workloads/accepted.js';
 import { cephCheck } from './ceph.js';
@@ -20,7 +21,6 @@ import { proxOps } from '../runtime/findings/remedy.js';
 import { person } from '../runtime/findings/ways.js';
 
 const { blocker, warning } = findingsAbout('health');
-import type { ClusterView } from '../cluster/view.js';
 
 /**
  * Health checks that also run before a node is drained. Existing failures that are excusable are recorded in the lease,
@@ -104,7 +104,7 @@ const LOOK_EVERY = 5_000;
  * @throws PreconditionFailed if one stays at work.
  */
 export async function waitForFlux(step: Step, { wasInService, record }: HeldLease): Promise<ReadonlySet<string>> {
-  const { session, settings, ctx } = step;
+  const { settings, ctx } = step;
   let failed = new Set<string>();
   let working: FluxFinding[] = [];
   // Flux may wait for pods of a node that is out of service or broken.
@@ -114,7 +114,7 @@ export async function waitForFlux(step: Step, { wasInService, record }: HeldLeas
     timeout: settings.healthTimeout,
     every: LOOK_EVERY,
     look: async () => {
-      const { problems } = await fluxProblems(session.kubernetes, ctx.clock.now()).catch(leaveToHealthCheck);
+      const { problems } = await fluxProblems(ClusterView.of(step), ctx.clock.now()).catch(leaveToHealthCheck);
       failed = new Set(
         problems.filter(({ object, atWork }) => !atWork || failed.has(object)).map(({ object }) => object),
       );

@@ -5,6 +5,7 @@ import { fluxProblems } from '../../../operations/src/checks/flux';
 import { reportBuilt } from '../../../operations/src/lease/rolloutStatus';
 import { expectStepError } from '../support/expectStepError';
 import { World, type Run } from '../support/world';
+import { contextOf } from './context';
 
 const ready = (status: string, reason: string, message = reason) => ({ type: 'Ready', status, reason, message });
 const reconciling = (reason: string, message = '') => ({ type: 'Reconciling', status: 'True', reason, message });
@@ -51,7 +52,8 @@ describe('Flux during a rollout', () => {
       status: { conditions: [{ type: 'RolloutInProgress', status, lastTransitionTime }] },
     });
 
-  const unfinished = async () => (await fluxProblems(world.kubernetes, 0)).problems.map(({ object }) => object).sort();
+  const unfinished = async () =>
+    (await fluxProblems(contextOf(world).view, 0)).problems.map(({ object }) => object).sort();
 
   it('has failed at a gate that no rollout has closed, and also after its first try since the last rollout', async () => {
     const failedAt = (lastTransitionTime: string) =>

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { applicationsCheck } from '../../../operations/src/checks/applications';
+import { fluxCheck } from '../../../operations/src/checks/flux';
 import { awaitRestored } from '../../../operations/src/checks/restores';
+import { runChecks } from '../../../operations/src/checks/runner';
 import { TalosError } from '../../../operations/src/clients/talos';
 import { verdict, type Check } from '../../../operations/src/cluster/check';
 import { World } from '../support/world';
@@ -109,6 +111,19 @@ describe('the wait of a rebuild', () => {
     world.clock.after(3 * MINUTE, () => world.kubernetes.put(path, {}));
     const { ok, minutes } = await wait(() => 0, { tool: 'flux' });
     assert.deepEqual([ok, minutes], [true, 3]);
+  });
+
+  it('does not pass a round in which the first Kustomization appears', async () => {
+    const { kubernetes, clock } = world;
+    const list = kubernetes.list.bind(kubernetes);
+    kubernetes.list = async (path, query) => {
+      if (path !== '/api/v1/pods') return list(path, query);
+      await clock.delay(500);
+      kubernetes.put('/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/apps', {});
+      return list(path, query);
+    };
+    const { summary } = await clock.run(runChecks(contextOf(world), [applicationsCheck('flux'), fluxCheck]));
+    assert.equal(summary, '0/1 checks passed; repository: Flux has no Kustomization yet');
   });
 
   it('expects the applications of a Flux that prox-ops:bootstrap has installed', async () => {

@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type KubernetesObject, KubernetesObjectApi } from '@kubernetes/client-node';
 import { parse } from 'yaml';
+import { deployment } from '../../../lab/kubernetes/workloads/manifest';
 import { git } from '../../support/actionsRunner';
 import { adminConfig } from '../../support/driver-identity';
 import { clusterVms, runUntil, setKey } from '../../support/engine-cluster';
@@ -165,6 +166,10 @@ export function testFlux(engine: EngineLab): void {
     engine.lab.monitor.disarm();
     const destroyed = await engine.proxOps('destroy', '--yes');
     assert.equal(destroyed.code, 0, destroyed.output);
+    // The controllers run outside the cluster. Without a pod of Flux, the rebuild would not know that they are coming.
+    const operator = deployment({ name: 'flux-operator', namespace: 'default', image: 'example.org/operator:v1.0.0' });
+    writeFileSync(join(engine.project, 'flux.yaml'), JSON.stringify(operator));
+    setKey(engine, 'bootstrap', [{ manifest: 'flux.yaml' }]);
     const armed = armedAgain(engine);
     const driver = engine.begin('rebuild', '--yes', '--empty', '--json');
     const finished = engine.finished(driver);
@@ -172,6 +177,6 @@ export function testFlux(engine: EngineLab): void {
     await installFlux();
     const { code, output } = await finished;
     assert.equal(code, 0, output);
-    assert.equal(await versionOf('gated'), '3');
+    assert.equal(await versionOf('gated'), '3', output);
   });
 }

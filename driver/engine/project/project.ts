@@ -1,3 +1,4 @@
+import { messageOf } from '@prox-ops/operations/runtime/errors';
 import { named } from '@prox-ops/operations/runtime/words';
 import { existsSync } from 'node:fs';
 import { copyFile } from 'node:fs/promises';
@@ -124,6 +125,9 @@ export async function openStack(project: Project, create = false): Promise<Stack
       ? keepingLayout(project.stackFile, () => Stack.createOrSelect(project.stackName, workspace))
       : Stack.select(project.stackName, workspace));
   } catch (error) {
+    // Our own check names the file and what is wrong in it.
+    if (messageOf(error).includes('could not read stack configuration'))
+      await (await import('../../stack/stackFile.js')).readStackFile(project.stackFile);
     const explained = unreadableState(project.stackName, error, ExitCode.blocked);
     throw explained instanceof NoState && project.missingFolder ? missingFolderError(project.missingFolder) : explained;
   } finally {

@@ -107,6 +107,21 @@ describe('a question to Pulumi', function () {
     assert.deepEqual(writes(), []);
   });
 
+  for (const [fault, text] of Object.entries({
+    'an open bracket': 'config:\n  prox-ops:cluster: [\n',
+    'a tab': 'config:\n\tprox-ops:cluster: {}\n',
+    'a key that occurs twice': 'config: {}\nconfig: {}\n',
+    'a list for its configuration': 'config:\n  - name\n',
+  }))
+    it(`blames the stack file of a new stack for ${fault}, and not the state`, async () => {
+      const stackFile = join(project.directory, 'Pulumi.test.yaml');
+      writeFileSync(stackFile, text);
+      const opening = openStack({ ...project, stackName: 'test', stackFile }, true);
+      await assert.rejects(opening, { message: /^\S+Pulumi\.test\.yaml: \d+ problems?:\n[^]*line \d/ });
+      assert.equal(readFileSync(stackFile, 'utf8'), text);
+      assert.deepEqual(writes(), []);
+    });
+
   it('leaves the stack selected that the user has selected, and creates one that is missing', async () => {
     await openStack({ ...project, stackName: 'test', stackFile: join(project.directory, 'Pulumi.test.yaml') }, true);
     await openStack(project, true);

@@ -292,7 +292,7 @@ export class LinstorSystem implements StorageSystem {
         code: 'linstor-quorum-lost',
         object: `LINSTOR resource ${replica.name}`,
         message: `DRBD would stop all reads and writes of the LINSTOR resource ${replica.name} while ${replica.node_name} is away. ${good} of its ${total} replicas would stay connected, which is no quorum.`,
-        next: person('Give it a tie breaker or another replica.'),
+        next: person('Give it a tie breaker or another replica, on a node that stays up.'),
       },
     ];
   }

@@ -125,7 +125,7 @@ export async function openStack(project: Project, create = false): Promise<Stack
       ? keepingLayout(project.stackFile, () => Stack.createOrSelect(project.stackName, workspace))
       : Stack.select(project.stackName, workspace));
   } catch (error) {
-    // Our own check names the file and what is wrong in it.
+    // The stack file is broken, not the state. Reading it throws an error that names the file and the line.
     if (messageOf(error).includes('could not read stack configuration'))
       await (await import('../../stack/stackFile.js')).readStackFile(project.stackFile);
     const explained = unreadableState(project.stackName, error, ExitCode.blocked);

@@ -46,7 +46,7 @@ export async function readRolloutStatus(kubernetes: Kubernetes): Promise<Conditi
 
 /**
  * Gives a new namespace the condition. Flux takes a missing field for an error, so its gate would never open.
- * With the present time, it would look like the end of a rollout, and no check would wait for what is behind the gate.
+ * The condition is dated 1970, because our health checks excuse a gate that has been waiting since before that date.
  */
 export async function reportBuilt(kubernetes: Kubernetes): Promise<void> {
   if (await readRolloutStatus(kubernetes)) return;

@@ -33,18 +33,18 @@ extensions:
 # older Talos releases and the next one. The lab and the tests need the others.
 tools:
   # renovate: datasource=go depName=github.com/pulumi/pulumi/pkg/v3
-  pulumi: v3.277.0
+  pulumi: v3.281.0
   # renovate: datasource=go depName=github.com/siderolabs/talos
   talosctl: v1.13.0
   # renovate: datasource=go depName=go.etcd.io/etcd/server/v3
-  etcd: v3.7.3
+  etcd: v3.7.5
   # API server, controller manager, scheduler and kubectl: one release.
   # renovate: datasource=go depName=k8s.io/kubernetes
   kubernetes: v1.36.3
   # renovate: datasource=go depName=sigs.k8s.io/kwok
   kwok: v0.8.0
   # renovate: datasource=go depName=github.com/versity/versitygw
-  versitygw: v1.8.0
+  versitygw: v1.12.0
   # renovate: datasource=go depName=github.com/rhysd/actionlint
   actionlint: v1.7.12
 

@@ -1,6 +1,5 @@
 import { counted } from '@prox-ops/operations/runtime/words';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
-import { groupBy } from 'es-toolkit/array/groupBy';
 import { controlPlanesPerHost } from '../config/values/capacity';
 import { isGoodForQuorum } from '../config/nodes/conditions';
 import { stackPolicy } from './support/define';
@@ -27,10 +26,9 @@ export const controlPlanesOnDifferentHosts = stackPolicy(
   'Control planes on one Proxmox host fail together, and etcd loses its quorum.',
   ({ stack, report }) => {
     const controlPlanes = nodeVms(stack).filter(isControlPlane);
-    const byHost = Object.entries(groupBy(controlPlanes, plannedHost));
+    const byHost = Map.groupBy(controlPlanes, plannedHost);
     const { removedHosts = [] } = runContext();
-    const hosts =
-      stackFacts()?.proxmox.hosts.filter(({ name }) => !removedHosts.includes(name)).length ?? byHost.length;
+    const hosts = stackFacts()?.proxmox.hosts.filter(({ name }) => !removedHosts.includes(name)).length ?? byHost.size;
     const most = controlPlanesPerHost(controlPlanes.length, hosts);
     for (const [host, vms] of byHost) {
       const names = vms.map(({ name }) => name);

@@ -1,4 +1,3 @@
-import { escapeRegExp } from 'es-toolkit/string/escapeRegExp';
 import type { NodePlan } from '../plan';
 import type { Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
@@ -20,7 +19,7 @@ export type Variable = (typeof VARIABLES)[number];
 export type VariableValues = Partial<Record<Variable, string | undefined>>;
 
 /** A variable, with a further `$` if it is meant as text. */
-const WRITTEN = new RegExp(`(\\$?)(${VARIABLES.map(escapeRegExp).join('|')})`, 'g');
+const WRITTEN = new RegExp(`(\\$?)(${VARIABLES.map(RegExp.escape).join('|')})`, 'g');
 
 export function variablesOf(
   { vip, gateway }: Partial<Pick<StackConfig['cluster'], 'vip' | 'gateway'>>,

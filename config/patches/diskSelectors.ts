@@ -1,4 +1,3 @@
-import { escapeRegExp } from 'es-toolkit/string/escapeRegExp';
 import type * as cel from '@marcbachmann/cel-js';
 import type * as celValues from '@marcbachmann/cel-js/evaluator';
 import { keyOf, serialOf, usualOptions } from '@prox-ops/operations/clients/diskSlots';
@@ -132,7 +131,7 @@ function environment(): cel.Environment {
 /* eslint-enable @typescript-eslint/no-require-imports */
 
 function matchesGlob(pattern: string, text: string): boolean {
-  return new RegExp(`^${pattern.split('*').map(escapeRegExp).join('.*')}$`).test(text);
+  return new RegExp(`^${pattern.split('*').map(RegExp.escape).join('.*')}$`).test(text);
 }
 
 /** Undefined if the result depends on what the report lacks. Talos itself refuses a selector that is no expression. */

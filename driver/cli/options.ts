@@ -1,7 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { amountIn, wordAmong } from '../../config/reading/typed';
 import { OWN_NODE, STRATEGIES } from '../run/choices';
-import { groupedBy } from '../run/format';
 
 /** Options of every command. */
 export function withCommonOptions(command: Command): Command {
@@ -131,7 +130,7 @@ export function groupOptions(command: Command): Command {
     // Commander would order the groups as their options were declared.
     groupItems: (_, visible, groupOf) => {
       const sorted = visible.toSorted((one, other) => rank(one as Option) - rank(other as Option));
-      return groupedBy(sorted, groupOf);
+      return Map.groupBy(sorted, groupOf);
     },
   });
 }

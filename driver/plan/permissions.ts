@@ -3,7 +3,6 @@ import { allows, type Harm, NOTHING, type NodePermission } from '@prox-ops/opera
 import type { ResourceChange } from '../engine/pulumi/changes';
 import type { Permissions } from '../engine/pulumi/engine';
 import { VM_TYPE } from '../engine/state/state';
-import { groupedBy } from '../run/format';
 import type { PlannedNode, RollPlan } from './rollPlan';
 
 const OF_ACTION: Record<NodeAction, NodePermission> = {
@@ -27,7 +26,7 @@ export function permissionsOf({
   remaining,
   changes = [],
 }: Pick<RollPlan, 'nodes' | 'remaining' | 'changes'>): Permissions {
-  const resources = groupedBy(changes, ({ node }) => node);
+  const resources = Map.groupBy(changes, ({ node }) => node);
   return combinePermissions(
     ...nodes.map((node) => ({ [node.name]: ofChange(node, resources.get(node.name)) })),
     ...remaining.map((change) =>

@@ -14,7 +14,6 @@ import { planChanges, type PlannerResult, type PlanOptions } from '../../config/
 import { isTouched, type ResourceChange } from '../engine/pulumi/changes';
 import { CONFIGURATION_TYPE, VM_TYPE, NODE_READY_TYPE, GUARD_TYPE } from '../engine/state/state';
 import { Blocked } from '../run/exit';
-import { groupedBy } from '../run/format';
 import { appliedConfiguration } from './machines/compare';
 import { hasOtherSettings } from './drift/manualChanges';
 import type { Comparison } from './drift/compare';
@@ -126,7 +125,7 @@ export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Kno
   if (!known.state.isBuilt()) return previewed.nodes;
   const render = configurationsOf(stack, known.config, known.state);
   const settingsOf = settingsReader(stack, known, render);
-  const byNode = [...groupedBy(previewed.changes ?? [], ({ node = '' }) => node)];
+  const byNode = [...Map.groupBy(previewed.changes ?? [], ({ node = '' }) => node)];
   const pending = await fewAtOnce(byNode, async ([name, resources]): Promise<PlannedNode[]> => {
     const sides = known.machines?.sides.get(name);
     const undone = (known.machines?.manualChanges ?? [])

@@ -6,7 +6,6 @@ import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { faults } from '@prox-ops/operations/storage/linstor/rules';
 import { planCluster, type NodePlan } from '../../config/plan';
 import { heldNodes } from '../../config/releases/held';
-import { groupedBy } from '../run/format';
 import { clusterPorts } from '../engine/access/ports';
 import { type Comparison, differencesIn, type WithValues } from './drift/compare';
 import { compareNow } from './drift/compareNow';
@@ -58,6 +57,6 @@ export function isOfVersion({ of }: NodeDifference): boolean {
 /** The nodes that run another release or image than the stack file has, with the differences in words. */
 export function outdatedNodes(status: Pick<Comparison, 'edits' | 'manualChanges'>): Record<string, string[]> {
   const outdated = differencesIn(status).filter((one) => isOfVersion(one) && one.found !== one.wanted);
-  const byNode = groupedBy(outdated, ({ node }) => node);
+  const byNode = Map.groupBy(outdated, ({ node }) => node);
   return Object.fromEntries([...byNode].map(([node, own]) => [node, own.map(differenceText)]));
 }

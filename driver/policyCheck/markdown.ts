@@ -4,7 +4,6 @@ import { byNode, findingsByNode, type NodeLines, nodeLocationText, rolloutHint, 
 import { markdownCode, markdownTable, markdownText, shortened } from '../show/markdown';
 import { namesByVerb, shownAction } from '../show/planView';
 import { reasonsText } from '../show/reasons';
-import { groupedBy } from '../run/format';
 import { ACTIONS, type PlannedChange } from './plannedChanges';
 
 /** Maximum number of changed properties to list for a resource. */
@@ -59,7 +58,7 @@ function changes({ changes: all, rollout = [], resources }: PolicyReport): strin
 }
 
 function byAction(planned: PlannedChange[]): [PlannedChange['action'], PlannedChange[]][] {
-  const groups = [...groupedBy(planned, ({ action }) => action)];
+  const groups = [...Map.groupBy(planned, ({ action }) => action)];
   return groups.sort(([left], [right]) => ACTIONS.indexOf(left) - ACTIONS.indexOf(right));
 }
 

@@ -3,7 +3,6 @@ import { isMap, isScalar, LineCounter, parseDocument } from 'yaml';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { PolicyMessage } from '../engine/policyPacks/policyFindings';
-import { groupedBy } from '../run/format';
 import { isUsersResource } from '../run/urn';
 import { shownAction } from '../show/planView';
 import { reasonsText } from '../show/reasons';
@@ -49,7 +48,7 @@ export function byNode<T extends { node?: string | undefined; urn?: string | und
   items: T[],
 ): [node: string, items: T[]][] {
   const rank = (node: string) => (node === CLUSTER ? '' : node);
-  const groups = [...groupedBy(items, ({ node, urn }) => node ?? (urn && isUsersResource(urn) ? OF_USER : CLUSTER))];
+  const groups = [...Map.groupBy(items, ({ node, urn }) => node ?? (urn && isUsersResource(urn) ? OF_USER : CLUSTER))];
   return groups.sort(([left], [right]) => rank(left).localeCompare(rank(right), 'en', { numeric: true }));
 }
 

@@ -2,7 +2,6 @@ import { uniqBy } from 'es-toolkit/array/uniqBy';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { named } from '@prox-ops/operations/runtime/words';
-import { groupedBy } from './format';
 
 /** A finding of a plan or of an event log. */
 export interface ShownFinding extends Pick<
@@ -25,14 +24,14 @@ export function grouped<One extends ShownFinding>(findings: readonly One[]): One
     if (cause && next?.text) return [severity, next.text];
     return [severity, code, forAnyNode(next?.text || problemText(finding), finding)];
   };
-  return [...groupedBy(findings, (finding) => JSON.stringify(keyOf(finding))).values()];
+  return [...Map.groupBy(findings, (finding) => JSON.stringify(keyOf(finding))).values()];
 }
 
 /** Each problem once, group by group, with the way out of its group. A problem of several nodes names the other nodes. */
 export function byCause(findings: readonly ShownFinding[]): ShownFinding[] {
   return grouped(findings).flatMap((group) => {
     const next = person(sharedWayLines(group).join('\n'));
-    const problems = [...groupedBy(group, (one) => forAnyNode(problemText(one), one)).values()];
+    const problems = [...Map.groupBy(group, (one) => forAnyNode(problemText(one), one)).values()];
     return problems.map((same, index) => ({
       ...same[0]!,
       message: messageForAll(same),

@@ -1,13 +1,12 @@
 import { counted } from '@prox-ops/operations/runtime/words';
 import type { MachineDifference } from '../plan/rollPlan';
-import { groupedBy } from '../run/format';
 import { markdownTable } from './markdown';
 
 const TITLES = { vm: 'VM', image: 'Image', configuration: 'Machine configuration' };
 
 /** Each difference once, with all nodes that have it. */
 function shared(differences: MachineDifference[]): MachineDifference[] {
-  const groups = groupedBy(differences, ({ peer, of, setting, live, next }) =>
+  const groups = Map.groupBy(differences, ({ peer, of, setting, live, next }) =>
     JSON.stringify([peer, of, setting, live, next]),
   );
   return [...groups.values()].flatMap((same) =>
@@ -36,7 +35,7 @@ function changeLines(setting: string, live?: string, next?: string): string[] {
 }
 
 export function differenceLines(differences: MachineDifference[] = []): string[] {
-  const groups = groupedBy(shared(differences), (one) => `${TITLES[one.of]} of ${subjectOf(one)}:`);
+  const groups = Map.groupBy(shared(differences), (one) => `${TITLES[one.of]} of ${subjectOf(one)}:`);
   return [...groups].flatMap(([title, own]) => [
     '',
     title,

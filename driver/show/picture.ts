@@ -1,5 +1,5 @@
+import { styleText } from 'node:util';
 import type { FluxObject } from '@prox-ops/operations/checks/flux';
-import pc from 'picocolors';
 import type { Activity } from '../run/activity';
 import type { LoggedEvent } from '../run/events';
 import { isSuccess } from '../run/outcomes';
@@ -103,7 +103,9 @@ export class Picture {
     const elapsed = this.startedAt === undefined || this.ended ? '' : `  ${duration(now - this.startedAt)}`;
     const left = this.ended ? undefined : remainingMs(rows, now);
     const ahead = left === undefined ? '' : `, about ${duration(left)} left`;
-    return [pc.bold(`${this.header}${count}${elapsed}${ahead}${this.parallelText} ${this.frame(now)}`.trimEnd())];
+    return [
+      styleText('bold', `${this.header}${count}${elapsed}${ahead}${this.parallelText} ${this.frame(now)}`.trimEnd()),
+    ];
   }
 
   /** While Flux restores the workloads, the nodes are done and need less room. */
@@ -117,12 +119,12 @@ export class Picture {
 
   private progressLines(now: number, activity: Activity | undefined): string[] {
     const step = this.stepText(activity);
-    if (this.ended) return step === undefined ? [] : [pc.cyan(step)];
+    if (this.ended) return step === undefined ? [] : [styleText('cyan', step)];
     const { latest, preparing = step } = this;
     const earlier = latest && latest.count > 1 ? `${latest.count} done, last: ` : '';
     return [
       ...(latest === undefined ? [] : [`${this.frame(now)} ${earlier}${latest.message}`]),
-      ...(preparing === undefined ? [] : [pc.cyan(`${this.frame(now)} ${preparing}`)]),
+      ...(preparing === undefined ? [] : [styleText('cyan', `${this.frame(now)} ${preparing}`)]),
     ];
   }
 
@@ -181,9 +183,9 @@ function bodyLines(rows: LiveViewRow[], columns: number, height: number, now: nu
   const body = shown.flatMap((row) => rowLines(row, rows, width, columns, now));
   if (body.length + 2 > height && before + after > 0) return body.slice(0, Math.max(0, height));
   return [
-    ...(before === 0 ? [] : [pc.green(`✓ ${before} finished`)]),
+    ...(before === 0 ? [] : [styleText('green', `✓ ${before} finished`)]),
     ...body,
-    ...(after === 0 ? [] : [pc.dim(`· ${after} more to come`)]),
+    ...(after === 0 ? [] : [styleText('dim', `· ${after} more to come`)]),
   ];
 }
 
@@ -192,7 +194,7 @@ function rowLines(row: LiveViewRow, rows: LiveViewRow[], width: number, columns:
   const action = hasOtherRows(row, rows) && row.outcome === undefined ? row.actions?.join() : undefined;
   const versions = [changedReleases(row), action].filter(Boolean).join('  ');
   if (row.outcome !== undefined) {
-    const mark = isSuccess(row.outcome) ? pc.green('✓') : pc.red('✗');
+    const mark = isSuccess(row.outcome) ? styleText('green', '✓') : styleText('red', '✗');
     return [
       `${mark} ${name}  ${versions}  ${shownOutcome({ ...row, outcome: row.outcome })} in ${duration(row.ms ?? 0)}`,
     ];
@@ -201,8 +203,8 @@ function rowLines(row: LiveViewRow, rows: LiveViewRow[], width: number, columns:
     return wrapped(`· ${name}  ${row.detail}`, columns - 1, 4)
       .split('\n')
       .slice(0, 2);
-  if (row.startedAt === undefined) return [pc.dim(`· ${name}  ${versions}`)];
-  const first = `${pc.cyan('▶')} ${name}  ${versions}  ${timing(row, rows, now)}`;
+  if (row.startedAt === undefined) return [styleText('dim', `· ${name}  ${versions}`)];
+  const first = `${styleText('cyan', '▶')} ${name}  ${versions}  ${timing(row, rows, now)}`;
   const phase =
     row.phase === undefined
       ? row.detail
@@ -221,7 +223,7 @@ function timing(row: LiveViewRow, rows: LiveViewRow[], now: number): string {
   const expected = expectedMs(row, rows);
   if (expected === undefined) return duration(elapsed);
   const text = `${duration(elapsed)} of about ${duration(expected)}`;
-  return elapsed > LATE * expected ? pc.yellow(text) : text;
+  return elapsed > LATE * expected ? styleText('yellow', text) : text;
 }
 
 // Colour codes have no width: only the text between them is cut.

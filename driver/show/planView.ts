@@ -7,7 +7,7 @@ import { changesSettings, keepsVm } from '../../config/planner/change';
 import { heldLines } from '../plan/heldNodes';
 import { isUnanswered } from '../plan/unanswered';
 import { vmEffects } from '../plan/vmEffects';
-import { bytesText, duration, fromTo, groupedBy } from '../run/format';
+import { bytesText, duration, fromTo } from '../run/format';
 import { differenceLines } from './differences';
 import { reasonsText } from './reasons';
 import { resourcesText } from './resourceWords';
@@ -104,7 +104,7 @@ export function otherChanges(plan: RollPlan): [before: string, after: string] {
 
 /** `changes 1 kubeconfig, and deletes 2 VM templates` */
 function remainingText(remaining: RollPlan['remaining']): string {
-  const byVerb = groupedBy(remaining, ({ ops, retained }) =>
+  const byVerb = Map.groupBy(remaining, ({ ops, retained }) =>
     ops.includes('delete') && !retained ? 'deletes' : 'changes',
   );
   return [...byVerb]
@@ -144,7 +144,7 @@ function kubernetesText(node: PlannedNode): string {
 
 /** One line for the nodes that have the same reasons. */
 function reasonLines(nodes: PlannedNode[]): string[] {
-  const groups = [...groupedBy(nodes, reasonsText)].filter(([why]) => why !== '');
+  const groups = [...Map.groupBy(nodes, reasonsText)].filter(([why]) => why !== '');
   return groups.map(([why, same]) => wrapped(`${same.map(({ name }) => name).join(', ')}: ${why}.`, undefined, 2));
 }
 
@@ -171,7 +171,7 @@ export function orderText(nodes: PlannedNode[], parallel: number): string {
 
 export function watchLines(nodes: PlannedNode[]): string[] {
   const watched = nodes.filter(({ watch = 0 }) => watch > 0);
-  const groups = [...groupedBy(watched, ({ watch = 0 }) => duration(watch * 1000))];
+  const groups = [...Map.groupBy(watched, ({ watch = 0 }) => duration(watch * 1000))];
   const times = groups.map(([time, same], index) =>
     index > 0 && index === groups.length - 1 && watched.length === nodes.length && same.length > 1
       ? `${time} after each of the others`
@@ -205,7 +205,7 @@ const VERBS: Partial<Record<ShownAction, string>> = {
 };
 
 export function namesByVerb(nodes: PlannedNode[]): [verb: string, names: string[]][] {
-  return [...groupedBy(nodes, verbOf)].map(([verb, same]) => [verb, namesOf(same)]);
+  return [...Map.groupBy(nodes, verbOf)].map(([verb, same]) => [verb, namesOf(same)]);
 }
 
 /** Workers that could be replaced at the same time now. A rollout checks again before each batch. */
@@ -218,7 +218,7 @@ function batchLines(plan: ParallelPlan | undefined): string[] {
 
 /** The expected times with their basis, grouped by node. */
 function expectedTimeLines(nodes: PlannedNode[], { expected }: PreflightReport): string[] {
-  const groups = groupedBy(namesOf(nodes), (name) => {
+  const groups = Map.groupBy(namesOf(nodes), (name) => {
     const { ms, basis = '' } = expected[name] ?? {};
     return `${ms === undefined ? 'is not known' : `is about ${duration(ms)}`} (${basis})`;
   });

@@ -10,7 +10,6 @@ import {
   VM_TYPE,
 } from '../engine/state/state';
 import { usersKindOf, usersResourceText } from '../engine/state/usersResources';
-import { groupedBy } from '../run/format';
 import { isUsersResource, splitUrn } from '../run/urn';
 
 const KINDS: Record<string, string> = {
@@ -39,7 +38,7 @@ export function resourcesText(resources: { urn: string; type?: string }[]): stri
   const shown = resources.filter(({ urn }) => kindOf(urn) !== undefined);
   const ofUser = shown.filter(({ type = '' }) => isUsersChange({ type }));
   const kinds = shown.filter((one) => !ofUser.includes(one)).flatMap(({ urn }) => kindOf(urn) ?? []);
-  const counts = [...groupedBy(kinds, (kind) => kind)].map(([kind, all]) => counted(all.length, kind));
+  const counts = [...Map.groupBy(kinds, (kind) => kind)].map(([kind, all]) => counted(all.length, kind));
   const own = ofUser.length > 0 ? [`your own ${named(ofUser.map(usersResourceText))}`] : [];
   return named([...counts, ...own], Infinity);
 }

@@ -1,7 +1,6 @@
 import { named } from '@prox-ops/operations/runtime/words';
 import { usersLosses, usersResourceText, type UsersLoss } from '../engine/state/usersResources';
 import { remainingInRun, type RollPlan } from '../plan/rollPlan';
-import { groupedBy } from '../run/format';
 import type { Plan } from '../run/results';
 import { splitUrn } from '../run/urn';
 
@@ -14,7 +13,7 @@ export function usersLossesJson(plan: RollPlan): Plan['ownResources'] {
 
 /** One sentence for the deleted resources, and one for the replaced ones. Each resource is named, however many there are. */
 export function usersLossLines(losses: readonly UsersLoss[]): string[] {
-  return [...groupedBy([...losses], fateOf)].map(([fate, same]) => {
+  return [...Map.groupBy([...losses], fateOf)].map(([fate, same]) => {
     const resources = same.length === 1 ? 'resource' : 'resources';
     return `Your own ${resources} ${named(same.map(usersResourceText), Infinity)} ${fate}.`;
   });
@@ -26,7 +25,7 @@ function fateOf({ action, isUncertain }: UsersLoss): string {
 
 /** `delete 1 of your own resources`, for a confirmation prompt below the sentences. */
 export function usersLossActions(losses: readonly UsersLoss[]): string[] {
-  return [...groupedBy([...losses], ({ action }) => action)].map(
+  return [...Map.groupBy([...losses], ({ action }) => action)].map(
     ([action, same]) => `${action} ${same.length} of your own resources`,
   );
 }

@@ -1,6 +1,6 @@
 import { constants } from 'node:os';
 import { join } from 'node:path';
-import pc from 'picocolors';
+import { styleText } from 'node:util';
 import { EXIT, LabError } from '../daemon/errors.js';
 import type { LabOptions, RealLabOptions } from '../daemon/lab.js';
 import { commandFor } from '../daemon/record.js';
@@ -63,8 +63,8 @@ export async function demo(target: Target, options: DemoOptions, output: Output)
 }
 
 export function outcomeWord(exitCode: number): string {
-  if (exitCode === EXIT.done) return pc.green('Done');
-  return exitCode === INTERRUPTED ? pc.yellow('Stopped') : pc.red('Failed');
+  if (exitCode === EXIT.done) return styleText('green', 'Done');
+  return exitCode === INTERRUPTED ? styleText('yellow', 'Stopped') : styleText('red', 'Failed');
 }
 
 /** Checks the options before anything is started, and gets the tools. */
@@ -98,7 +98,7 @@ async function runSteps(target: Target, setup: Setup, output: Output, signal: Ab
   for (const [index, step] of steps.entries()) {
     // Ctrl-C while the lab was starting: do not start any step.
     if (signal.aborted) return INTERRUPTED;
-    output.out(`\n${pc.bold(`${index + 1}/${steps.length} ${step.title}`)}`);
+    output.out(`\n${styleText('bold', `${index + 1}/${steps.length} ${step.title}`)}`);
     exitCode = await runInLab(target, step.command, { signal, isQuiet: step.isQuiet ?? false });
     if (signal.aborted) exitCode = INTERRUPTED;
     if (exitCode === EXIT.done) continue;

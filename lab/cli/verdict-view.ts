@@ -1,4 +1,4 @@
-import pc from 'picocolors';
+import { styleText } from 'node:util';
 import type { Judgement, Verdict, Violation } from '../monitor/index.js';
 import { EXIT } from '../daemon/errors.js';
 import { table } from './table.js';
@@ -19,11 +19,11 @@ export function judgementExitCode({ holds, complete }: Judgement): number {
 }
 
 function outcome({ holds, unwatched, violations }: Verdict): string {
-  if (!holds) return pc.red(`violated ${violations.length}x`);
-  return unwatched === undefined ? pc.green('holds') : pc.yellow(`not checked: ${unwatched}`);
+  if (!holds) return styleText('red', `violated ${violations.length}x`);
+  return unwatched === undefined ? styleText('green', 'holds') : styleText('yellow', `not checked: ${unwatched}`);
 }
 
 function violationText(invariant: string, { at, seq, what, evidence }: Violation): string {
-  const head = `${pc.red(invariant)} ${new Date(at).toISOString()} (event ${seq}): ${what}`;
+  const head = `${styleText('red', invariant)} ${new Date(at).toISOString()} (event ${seq}): ${what}`;
   return `${head}\n${JSON.stringify(evidence, undefined, 2).replaceAll(/^/gm, '    ')}`;
 }

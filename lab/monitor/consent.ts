@@ -82,6 +82,6 @@ function writtenIn(text: string): Written {
 
 /** A star matches any text without a colon, so a pattern for claims names nothing else. */
 function covers(entry: string, name: string): boolean {
-  const pattern = entry.replace(/\/+$/, '').replaceAll(/[^\w*]/g, '\\$&');
-  return new RegExp(`^${pattern.replaceAll(/\*+/g, '[^:]*')}$`).test(name);
+  const parts = entry.replace(/\/+$/, '').split(/\*+/);
+  return new RegExp(`^${parts.map(RegExp.escape).join('[^:]*')}$`).test(name);
 }

@@ -3,7 +3,6 @@ import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
 import type * as pulumi from '@pulumi/pulumi';
 import type { PolicyResource, StackValidationArgs } from '@pulumi/policy';
 import { parse } from 'yaml';
-import { groupBy } from 'es-toolkit/array/groupBy';
 import { duplicates } from '../../config/nodes/conditions';
 import { readDescription } from '../../config/plan';
 import { NODE, VM, isUsers, SCHEMATIC } from './types';
@@ -70,10 +69,10 @@ export function templateVms(stack: StackValidationArgs): Vm[] {
 export function nodeResources(stack: StackValidationArgs): NodeResources[] {
   const vms = new Map(allVms(stack).map((vm) => [vm.resource.parent?.urn, vm]));
   const children = stack.resources.filter((resource) => resource.parent?.type === NODE && !isUsers(resource));
-  const below = groupBy(children, ({ parent }) => parent?.urn ?? '');
+  const below = Map.groupBy(children, ({ parent }) => parent?.urn);
   return stack.resources
     .filter((resource) => resource.type === NODE)
-    .map(({ urn, name }) => ({ urn, name, resources: below[urn] ?? [], vm: vms.get(urn), metal: metalRole(name) }));
+    .map(({ urn, name }) => ({ urn, name, resources: below.get(urn) ?? [], vm: vms.get(urn), metal: metalRole(name) }));
 }
 
 function metalRole(name: string): NodeResources['metal'] {

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CHANGE_POLICIES } from '../../driver/policyCheck/changePolicies';
-import { groupedBy } from '../../driver/run/format';
 import { POLICIES } from '../../policies/pack';
 import { codeList, generatedPart, withGeneratedPart } from '../support/generated-part';
 import { REPOSITORY } from '../support/stack-files';
@@ -13,7 +12,7 @@ const SCRIPT = 'docs policies';
 describe('docs/checks.md', () => {
   it('lists every policy with its level', () => {
     const all: { name: string; enforcementLevel?: string }[] = [...POLICIES, ...CHANGE_POLICIES];
-    const list = [...groupedBy(all, (policy) => policy.enforcementLevel ?? 'mandatory')]
+    const list = [...Map.groupBy(all, (policy) => policy.enforcementLevel ?? 'mandatory')]
       .map(([level, policies]) => `- **${level}:** ${codeList(policies.map(({ name }) => name))}`)
       .sort()
       .join('\n');

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ACTIONS } from '../../driver/plan/drift/actions';
-import { groupedBy } from '../../driver/run/format';
 import { generatedPart, markdownTable, withGeneratedPart } from '../support/generated-part';
 import { readPage } from '../support/manual';
 import { REPOSITORY } from '../support/stack-files';
@@ -14,7 +13,7 @@ describe('docs/hosts.md', () => {
       'keep or undo': 'waits for you to keep or undo it',
       blocks: 'blocks a replacement',
     };
-    const rows = [...groupedBy(Object.values(ACTIONS), ({ of }) => of)].map(([of, actions]) => [
+    const rows = [...Map.groupBy(Object.values(ACTIONS), ({ of }) => of)].map(([of, actions]) => [
       of,
       ...Object.keys(OUTCOMES).map((outcome) =>
         actions.flatMap((action) => (action.outcome === outcome ? action.does : [])).join('; '),

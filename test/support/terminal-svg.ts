@@ -3,7 +3,7 @@ const CELL = { width: 8.4, height: 19 };
 const TITLE_BAR = 34;
 const PADDING = 16;
 
-/** SVG attributes for the codes of picocolors. Any other code resets the style. */
+/** SVG attributes for the codes of `styleText`. Any other code resets the style. */
 const STYLES: Record<string, string> = {
   1: 'font-weight="bold"',
   2: 'fill="#7d8590"',

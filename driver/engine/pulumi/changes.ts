@@ -5,7 +5,6 @@ import { isFromGuest } from '../../../config/planner/vmProperties';
 import { valueAt } from '../../../config/reading/values';
 import { isUsersResource, nodeOfResource, splitUrn } from '../../run/urn';
 import { currentUrn } from '@prox-ops/operations/migrations/state';
-import { groupedBy } from '../../run/format';
 
 /** A resource in a preview. */
 export interface ResourceChange {
@@ -107,7 +106,7 @@ export class ChangeSet {
   /** All resources of each node, changed or not. */
   byNode(): Map<string, ResourceChange[]> {
     const ofNodes = this.all().filter(({ node }) => node !== undefined);
-    return groupedBy(ofNodes, ({ node = '' }) => node);
+    return Map.groupBy(ofNodes, ({ node = '' }) => node);
   }
 
   private addStep(step: StepEventMetadata): void {

@@ -7,7 +7,6 @@ import { GUARD, lifecycleType, STEP, typeToken } from '@prox-ops/operations/runt
 import type { Deployment } from '@pulumi/pulumi/automation';
 import { plain, type StateEntry, withKnownDependencies } from './deployment';
 import { type ReadableStack } from './directRead';
-import { groupedBy } from '../../run/format';
 import { nodeOfResource, siblingUrn, splitUrn } from '../../run/urn';
 import { ExitCode } from '../../run/exit';
 import { migrateState } from '@prox-ops/operations/migrations/state';
@@ -79,7 +78,7 @@ export class StackState {
 
   /** Every resource of a node, with its component. */
   ofNode(node: string): StateResource[] {
-    this.byNode ??= groupedBy(this.entries(), ({ urn, parent }) => nodeOfResource(urn, parent) ?? '');
+    this.byNode ??= Map.groupBy(this.entries(), ({ urn, parent }) => nodeOfResource(urn, parent) ?? '');
     return (this.byNode.get(node) ?? []).map(withInputs);
   }
 

@@ -3,7 +3,6 @@ import { mayHaveGpu } from '../../../config/nodes/variants';
 import { textsIn, type Mapping } from '../../../config/reading/values';
 import type { Variant } from '../../../config/schema';
 import { mainDocument } from '../../plan/machines/documents';
-import { groupedBy } from '../../run/format';
 import { pciDevicesOf } from './composeNodes';
 import { nestedValue, asText } from './liveCluster';
 import type { Pair } from './pairing';
@@ -40,7 +39,7 @@ export function composeVariants(pairs: Pair[]): Variants {
     if (Object.keys(customization).length > 0) variants.customization[name] = customization;
     if (secureBoot) variants.secureBoot[name] = true;
   };
-  const kinds = [...groupedBy(pairs, (pair) => JSON.stringify([templateOf(pair), groupOf(pair, pairs)])).values()];
+  const kinds = [...Map.groupBy(pairs, (pair) => JSON.stringify([templateOf(pair), groupOf(pair, pairs)])).values()];
   for (const [index, same] of kinds.sort((left, right) => right.length - left.length).entries()) {
     const [first] = same as [Pair];
     const template = templateOf(first);

@@ -1,5 +1,4 @@
 import type { PolicyMessage } from '../../engine/policyPacks/policyFindings';
-import { groupedBy } from '../../run/format';
 
 /** A difference between the existing cluster and what prox-ops would create. */
 export interface Deviation {
@@ -33,7 +32,7 @@ export function policyWarnings(
   violations: Pick<PolicyMessage, 'policy' | 'message'>[],
   stackName: string,
 ): Deviation[] {
-  return [...groupedBy(violations, ({ policy }) => policy)].map(([policy, own]) => {
+  return [...Map.groupBy(violations, ({ policy }) => policy)].map(([policy, own]) => {
     const live = [...new Set(own.map(({ message }) => message))].join(' ');
     const settle = `write this to Pulumi.${stackName}.policies.json: \`{ "${policy}": "advisory" }\``;
     const message = `The policy ${policy} will refuse \`up\` and \`roll\`. ${live} To accept the cluster as it is, ${settle}`;

@@ -3,7 +3,6 @@ import semver from 'semver';
 import { isGoodForQuorum } from '../../../config/nodes/conditions';
 import { isSupportedKubernetes } from '../../../config/releases/versions';
 import { dnsLabel } from '../../../config/shapes/scalars';
-import { groupedBy } from '../../run/format';
 import type { LiveNode } from './liveCluster';
 import { mostCommon } from './properties';
 
@@ -12,7 +11,7 @@ type Node = Pick<LiveNode, 'name' | 'role' | 'ready' | 'talos' | 'kubernetes'>;
 /** What the owner must change in the cluster before an adoption. The Kubernetes API shows all of it, also to `inspect`. */
 export function obstaclesOf(nodes: Node[]): string[] {
   const controlPlanes = nodes.filter(({ role }) => role === 'controlplane').length;
-  const byRelease = groupedBy(nodes, ({ talos }) => talos);
+  const byRelease = Map.groupBy(nodes, ({ talos }) => talos);
   const obstacles = [
     ...nodes.map(({ name, ready }) => !ready && `The node ${name} is not Ready. Repair it first.`),
     ...nodes.map(

@@ -1,7 +1,6 @@
 import { maxBy } from 'es-toolkit/array/maxBy';
 import { omitBy } from 'es-toolkit/object/omitBy';
 import type { Mapping } from '../../../config/reading/values';
-import { groupedBy } from '../../run/format';
 
 /** The values PREFIX0, PREFIX1 ... in the order of their numbers. */
 export function numberedValues<T>(config: Record<string, T>, prefix: string): { key: string; value: T }[] {
@@ -13,7 +12,7 @@ export function numberedValues<T>(config: Record<string, T>, prefix: string): { 
 
 /** The most common value; the first one if there are several. */
 export function mostCommon<T>(values: T[]): T | undefined {
-  const groups = [...groupedBy(values, (value) => JSON.stringify(value)).values()];
+  const groups = [...Map.groupBy(values, (value) => JSON.stringify(value)).values()];
   return maxBy(groups, ({ length }) => length)?.[0];
 }
 

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { groupedBy } from '../../run/format';
 import type { LiveNode } from './liveCluster';
 
 /** Who has a setting: all nodes, those of a role or of a variant, or one node. */
@@ -42,7 +41,7 @@ function ownerOf<T>(node: LiveNode, setting: T, settings: Map<LiveNode, T[]>, ru
   const mayReachWorker = (group: LiveNode[]): boolean =>
     fitsWorker(setting) || group.some(({ role }) => role === 'worker');
   const completeGroups = (keyOf: (one: LiveNode) => string): LiveNode[][] =>
-    [...groupedBy(all, keyOf).values()].filter((group) => group.every((one) => sharing.includes(one)));
+    [...Map.groupBy(all, keyOf).values()].filter((group) => group.every((one) => sharing.includes(one)));
   const isForCard = needsDevice(setting) && sharing.every(({ extensions }) => needsDevice(extensions));
   if (sharing.length === all.length && mayReachWorker(all) && !isForCard) return 'cluster';
   const roles = isForCard ? [] : completeGroups(({ role }) => role);

@@ -3,7 +3,6 @@ import { counted, named } from '@prox-ops/operations/runtime/words';
 import { whyRefused } from '@prox-ops/operations/vmOptions/refusedOptions';
 import type { Project } from '../../engine/project/project';
 import { isSetByProxOps } from '../../plan/machines/configuration';
-import { groupedBy } from '../../run/format';
 import { differenceLines } from '../../show/differences';
 import type { Adoption } from './adopt';
 import type { Deviation } from './findings';
@@ -54,14 +53,14 @@ export function adoptionText({ stackFile }: Pick<Project, 'stackFile'>, adoption
   );
   if (ofTalos.length > 0)
     lines.push('', 'The stack file adds these settings, so the plan will ask about them:', ...differenceLines(ofTalos));
-  const lost = groupedBy(
+  const lost = Map.groupBy(
     differences.filter(({ vanishes }) => vanishes),
     ({ setting, live, toKeep }) => JSON.stringify([setting, live, toKeep]),
   );
   if (lost.size > 0) lines.push('', 'The stack file lacks these settings. Each blocks a replacement of its node:');
   for (const same of lost.values())
     lines.push(`  ✗ ${asFinding({ ...same[0]!, node: named(same.map(({ node }) => node)) }).message}`);
-  for (const same of groupedBy(differences.filter(losesTag), ({ setting }) => setting).values())
+  for (const same of Map.groupBy(differences.filter(losesTag), ({ setting }) => setting).values())
     lines.push('', `  ! ${tagText({ ...same[0]!, node: named(same.map(({ node }) => node)) })}`);
   for (const { message } of findings.differences) lines.push('', `  ! ${message}`);
   const effect = hasVms ? 'creates the VM templates' : 'completes the state';

@@ -4,7 +4,6 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { mapping } from '../../../config/reading/values';
 import { OWN_PATHS } from '../../../config/run/ownFolder';
 import { modulesWith } from '../../../tools/locations';
-import { groupedBy } from '../../run/format';
 import { dependenciesIn, readProgramFile } from '../../stack/programFiles';
 import { parseJsonSettings } from '../../stack/references';
 import { isOutside, type ProjectFile } from './archive';
@@ -21,7 +20,7 @@ export function placeOutside(path: string): { above: string; tree: string; copy:
 }
 
 export function outsideNotes(directory: string, paths: string[]): string[] {
-  return [...groupedBy(paths, (path) => placeOutside(path).above)].map(([above, same]) => {
+  return [...Map.groupBy(paths, (path) => placeOutside(path).above)].map(([above, same]) => {
     const tree = join(directory, placeOutside(same[0]!).tree);
     const [is, it] = same.length === 1 ? ['is', 'it'] : ['are', 'them'];
     const command = `cp -Rn ${shellWord(`${tree}/.`)} ${shellWord(join(directory, above))}`;

@@ -2,7 +2,6 @@ import { named, counted, ended } from '@prox-ops/operations/runtime/words';
 import { type KeptDisks, keptDisksText } from './keptDisks';
 import type { VmOfState } from './machines';
 import { usersResourceText } from '../../engine/state/usersResources';
-import { groupedBy } from '../../run/format';
 import { textTable } from '../../show/table';
 
 export interface DestroyPlan {
@@ -34,7 +33,7 @@ export function destroyPlanText(plan: DestroyPlan): string {
   const rows = byId.map(({ found, vmId, name, host, template }) => {
     return [ACTIONS[found], vmId, template ? `${name} (template)` : name, host];
   });
-  const evidence = [...groupedBy(byId, (machine) => machine.evidence)].map(([why, same]) => {
+  const evidence = [...Map.groupBy(byId, (machine) => machine.evidence)].map(([why, same]) => {
     const ids = same.map(({ vmId }) => String(vmId));
     return `${same.length > 1 && same.length === machines.length ? 'Each VM' : `VM ${named(ids, Infinity)}`}: ${ended(why)}`;
   });

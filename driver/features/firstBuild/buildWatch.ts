@@ -7,7 +7,6 @@ import type { NodePlan } from '../../../config/plan';
 import { BOOTSTRAP_TYPE, CONFIGURATION_TYPE, HEALTH_GATE_TYPE, VM_TYPE } from '../../engine/state/state';
 import { KUBECONFIG_TYPE } from '../../engine/state/stateEntries';
 import type { NodeLog } from '../../rollout/node/procedureRun';
-import { groupedBy } from '../../run/format';
 import type { RunLog } from '../../run/runLog';
 import { nodeOfResource } from '../../run/urn';
 import { resourcesText } from '../../show/resourceWords';
@@ -107,7 +106,7 @@ export class BuildWatch {
   /** For the error of the update: each machine that has not joined, with what is known about it. */
   lastWords(): string[] {
     const asked = [...this.awaited.values()].filter(({ last }) => last !== undefined);
-    return [...groupedBy(asked, ({ last }) => `${ended(last?.reported ?? '')} ${last?.cause ?? ''}`.trim())].map(
+    return [...Map.groupBy(asked, ({ last }) => `${ended(last?.reported ?? '')} ${last?.cause ?? ''}`.trim())].map(
       ([text, same]) => `${named(same.map(({ node }) => node.name))} did not join: ${text}`,
     );
   }

@@ -4,7 +4,7 @@ import type { NodeStorage } from '@prox-ops/operations/preflight/rules/storage/n
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { counted } from '@prox-ops/operations/runtime/words';
-import { groupedBy, printable } from '../../run/format';
+import { printable } from '../../run/format';
 import { wrapped } from '../../../tools/print';
 import type { Inspection, Outlook } from './inspect';
 import { byCause, grouped, sharedWayLines, type ShownFinding } from '../../run/findingGroups';
@@ -144,7 +144,7 @@ function lossLines({ lost }: Outlook): string[] {
       : { ...copy, severity: 'warning', next: person(sentence(copy.dispensable)) },
   );
   return grouped(findings).flatMap((copies) => {
-    const volumes = [...groupedBy(copies, ({ name }) => name)].map(([name, same]) => {
+    const volumes = [...Map.groupBy(copies, ({ name }) => name)].map(([name, same]) => {
       const { usedBy, why, dispensable } = same[0]!;
       const users = usedBy.length > 0 ? `used by ${usedBy.join(', ')}` : 'which no pod uses now';
       const others = [...new Set(same.map(({ node }) => node))].slice(1);
@@ -153,7 +153,7 @@ function lossLines({ lost }: Outlook): string[] {
         reason: `${sentence(why)}${others.length > 0 ? ` The same applies to ${others.join(', ')}.` : ''}`,
       };
     });
-    const lines = [...groupedBy(volumes, ({ reason }) => reason)].flatMap(([reason, same]) => [
+    const lines = [...Map.groupBy(volumes, ({ reason }) => reason)].flatMap(([reason, same]) => [
       ...same.map(({ title }) => title),
       ...indented([reason]),
     ]);
@@ -165,7 +165,7 @@ function keptLines({ storage }: Outlook): string[] {
   const all = Object.entries(storage).flatMap(([node, systems]) =>
     systems.flatMap(({ system, fate }) => (SAFE[fate] ? [{ node, system, fate }] : [])),
   );
-  return [...groupedBy(all, ({ system, fate }) => `${system} ${fate}`).values()].map((same) => {
+  return [...Map.groupBy(all, ({ system, fate }) => `${system} ${fate}`).values()].map((same) => {
     const { system, fate } = same[0]!;
     return `- The data of ${system} on ${same.map(({ node }) => node).join(', ')} ${SAFE[fate]}.`;
   });
@@ -175,17 +175,17 @@ function outageLines(outages: PredictedOutage[]): string[] {
   const [long, brief] = partition(outages, ({ until }) => until === 'the node is back');
   const names = (same: PredictedOutage[]): string => same.map(({ workload }) => workload).join(', ');
   return [
-    ...[...groupedBy(long, ({ node }) => node)].flatMap(([node, here]) =>
+    ...[...Map.groupBy(long, ({ node }) => node)].flatMap(([node, here]) =>
       under(
         `Until ${node} is back, because no other node can run them:`,
-        [...groupedBy(here, ({ cause }) => cause)].map(
+        [...Map.groupBy(here, ({ cause }) => cause)].map(
           ([cause, same]) => `! ${names(same)}${cause ? ` (${cause})` : ''}`,
         ),
       ),
     ),
     ...under(
       'Briefly, until their pod has started on another node:',
-      [...groupedBy(brief, ({ node }) => node)].map(([node, same]) => `- from ${node}: ${names(same)}`),
+      [...Map.groupBy(brief, ({ node }) => node)].map(([node, same]) => `- from ${node}: ${names(same)}`),
     ),
   ];
 }

@@ -1,4 +1,3 @@
-import { escapeRegExp } from 'es-toolkit/string/escapeRegExp';
 import { uniqBy } from 'es-toolkit/array/uniqBy';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { Evidence, Image, StorageVolume } from './evidence';
@@ -52,7 +51,7 @@ function snippetOwner(volid: string, own: OwnedByStack): { why: string; vmId?: n
   const name = volid.slice(volid.lastIndexOf('/') + 1);
   const vmId = Number(/^vm-(\d+)-/.exec(name)?.[1]);
   if (own.planned.has(vmId)) return { why: `created for VM ${vmId} of this stack, which does not exist`, vmId };
-  const names = (wanted: string) => new RegExp(`(^|[-_.])${escapeRegExp(wanted)}($|[-_.])`).test(name);
+  const names = (wanted: string) => new RegExp(`(^|[-_.])${RegExp.escape(wanted)}($|[-_.])`).test(name);
   const node = [...own.nodes.keys()].find(names);
   if (node === undefined || !names(own.cluster)) return undefined;
   return { why: `its name contains ${node} and cluster ${own.cluster}` };

@@ -1,12 +1,11 @@
 import { differenceText, type NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
-import { groupedBy } from '../../run/format';
 
 /** The edits that wait for a rollout. Nodes with the same ones share a line. */
 export function editLines(edits: readonly NodeDifference[]): string[] {
-  const byNode = groupedBy(edits, ({ node }) => node);
-  const groups = groupedBy([...byNode], ([, own]) => own.map(differenceText).join('; '));
+  const byNode = Map.groupBy(edits, ({ node }) => node);
+  const groups = Map.groupBy([...byNode], ([, own]) => own.map(differenceText).join('; '));
   return [...groups].map(([what, same]) => `${same.map(([node]) => node).join(', ')}: ${what}`);
 }
 

@@ -8,7 +8,6 @@ import semver from 'semver';
 import { patchesOf } from '../../../config/nodes/bootConfiguration';
 import type { StackConfig } from '../../../config/schema';
 import type { StackState } from '../../engine/state/state';
-import { groupedBy } from '../../run/format';
 import { dryRun, configurationRefusal } from '../dryRun';
 import { appliedConfiguration } from '../machines/compare';
 import { configurationsOf, type NextConfiguration } from '../machines/render';
@@ -56,7 +55,7 @@ export async function askBeforeDeletion(
       refusals.push(blocker('configuration-refused', { node: name, object: name, message, next: person(remedy) }));
     } else if (!answer || answer.refusal !== undefined) unaccepted.push({ name, parts: named(parts) });
   }
-  const warnings = [...groupedBy(unaccepted, ({ parts }) => parts)].map(([parts, same]) => {
+  const warnings = [...Map.groupBy(unaccepted, ({ parts }) => parts)].map(([parts, same]) => {
     const names = named(same.map(({ name }) => name));
     return warning('configuration-unaccepted', {
       object: names,

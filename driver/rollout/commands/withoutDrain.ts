@@ -7,7 +7,6 @@ import type { StackConfig } from '../../../config/schema';
 import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
 import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
 import { Blocked, CommandError, notConfirmed } from '../../run/exit';
-import { groupedBy } from '../../run/format';
 import { refuse, requirePreflight } from '../guards/blockers';
 import { changeBatch } from '../methods/changeBatch';
 import { leaseIn } from '../common/lease';
@@ -102,7 +101,7 @@ function withoutReboot(node: PlannedNode): PlannedNode[] {
 
 function refuseRollout(nodes: PlannedNode[], previewed: RollPlan): void {
   const ofRollout = nodes.filter(({ action, forced }) => action !== 'apply' && (action !== 'add' || forced));
-  const groups = [...groupedBy(ofRollout, (node) => (node.action === 'finish' ? 'replace' : verbOf(node)))];
+  const groups = [...Map.groupBy(ofRollout, (node) => (node.action === 'finish' ? 'replace' : verbOf(node)))];
   const what = groups.map(([verb, same]) => `${verb} ${named(namesOf(same))}`);
   if (what.length > 0)
     throw new NeedsRollout(`This update would ${what.join(', and ')}. Next: ${proxOps('roll')}`, previewed);

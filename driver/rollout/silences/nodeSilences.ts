@@ -119,7 +119,7 @@ export class NodeSilences {
   }
 }
 
-/** Alertmanager anchors the pattern at both ends. */
+/** Alertmanager anchors the pattern at both ends. People read it there, and `RegExp.escape` writes `work-1` as `\x77ork\x2d1`. */
 function anyOf(texts: string[]): string {
   return `(${texts.map(escapeRegExp).join('|')})`;
 }

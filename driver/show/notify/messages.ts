@@ -5,7 +5,7 @@ import { isSuccess, type RunOutcome } from '../../run/outcomes';
 import { ExitCode } from '../../run/exit';
 import { shownOutcome } from '../direction';
 import { outcomeText, parallelText } from '../text';
-import { duration, fromTo, groupedBy } from '../../run/format';
+import { duration, fromTo } from '../../run/format';
 import { reportOf, type NodeReport } from '../../run/runReport';
 
 /** A notification. */
@@ -33,7 +33,7 @@ export function messageFor(event: LoggedEvent, stack: string, events: readonly L
   switch (event.type) {
     case 'run.started': {
       const title = `${event.stack}: ${event.command} of ${counted(event.nodes.length, 'node')} started${parallelText(event.parallel)}`;
-      const changes = [...groupedBy(event.nodes, versionsText)].map(
+      const changes = [...Map.groupBy(event.nodes, versionsText)].map(
         ([versions, same]) => `${versions}: ${namesOf(same)}`,
       );
       const by = `by ${event.holder}, run ${event.runId}`;
@@ -90,7 +90,7 @@ function estimateText(nodes: RunNode[]): string | undefined {
 /** It may be the only message that is read, so it repeats what happened to each node. */
 function completion(event: RunFinishedEvent, stack: string, events: readonly LoggedEvent[]): Message {
   const { nodes } = reportOf(events);
-  const lines = [...groupedBy(nodes, resultOf)].map(([result, same]) => `${namesOf(same)}: ${result}`);
+  const lines = [...Map.groupBy(nodes, resultOf)].map(([result, same]) => `${namesOf(same)}: ${result}`);
   const reasons = nodes
     .filter(({ outcome }) => !isSuccess(outcome))
     .map((node) => node.rollbacks[0]?.why ?? node.message);

@@ -57,7 +57,7 @@ class Reader {
   ) {}
 
   fail(message: string, field: string, owner: string): never {
-    const key = new RegExp(`${JSON.stringify(field).replace(/[.*+?^${}()|[\]\\]/g, '\\$&')}\\s*:\\s*`).exec(this.text);
+    const key = new RegExp(`${RegExp.escape(JSON.stringify(field))}\\s*:\\s*`).exec(this.text);
     const at = key ? key.index + key[0].length : 0;
     const chain = `(through reference chain: ${PACKAGE}$${owner}[${JSON.stringify(field)}])`;
     throw refusal(`${message}\n at ${SOURCE} ${position(this.text, at)}] ${chain}`, this.now);

@@ -1,5 +1,4 @@
 import type { V1PodAffinityTerm, V1Taint } from '@kubernetes/client-node';
-import { groupBy } from 'es-toolkit/array/groupBy';
 import type {
   Volume,
   StorageClass,
@@ -38,7 +37,7 @@ const byName = lookupBy<KubeObject>((object) => [
 const runningAmong = onceForEach((pods: Pod[]) =>
   pods.filter((pod) => pod.spec?.nodeName !== undefined && !hasEnded(pod)),
 );
-const groupedByNode = onceForEach((pods: Pod[]) => Object.entries(groupBy(pods, nodeOf)));
+const groupedByNode = onceForEach((pods: Pod[]) => Map.groupBy(pods, nodeOf));
 const requestsOfAll = onceForEach((pods: Pod[]): Amounts => pods.map(requestsOf).reduce(addAmounts, {}));
 export const podsByNode = lookupBy<Pod>((pod) => [nodeOf(pod)]);
 const budgetsBySelector = lookupBySelector<Budget>(({ spec }) => [spec?.selector]);

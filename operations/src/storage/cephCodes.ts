@@ -1,4 +1,3 @@
-import { groupBy } from 'es-toolkit/array/groupBy';
 import type { CephCheck } from '../clients/proxmox/ceph.js';
 
 /*
@@ -231,7 +230,7 @@ export function stopsClients({ code, message, isError }: ReportedCode): boolean 
 
 /** What cures these codes, as a clause. Codes with the same cure are named together. */
 export function curesOf(reported: readonly ReportedCode[]): string {
-  const byCure = Object.entries(groupBy(reported, ({ code }) => meaningOf(code).cure));
+  const byCure = [...Map.groupBy(reported, ({ code }) => meaningOf(code).cure)];
   return byCure.map(([cure, same]) => `for ${same.map(({ code }) => code).join(' and ')}, ${cure}`).join('; ');
 }
 

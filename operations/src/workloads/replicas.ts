@@ -1,4 +1,3 @@
-import { groupBy } from 'es-toolkit/array/groupBy';
 import type { VolumeClaim, Pod } from '../clients/kubernetesObjects.js';
 import { isLiving } from '../clients/podLife.js';
 import { lookupBy } from '../runtime/lookup.js';
@@ -10,7 +9,7 @@ export const podsOfWorkloads = lookupBy<Pod>((pod) => [workloadOf(pod)]);
 
 /** Pods by the name of their workload, such as `Deployment media/plex`. */
 export function byWorkload(pods: readonly Pod[]): Map<string, Pod[]> {
-  return new Map(Object.entries(groupBy(pods, workloadOf)));
+  return Map.groupBy(pods, workloadOf);
 }
 
 /** The pods on the node, and the other pods of their workloads. */

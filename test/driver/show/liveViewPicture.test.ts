@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import pc from 'picocolors';
 import type { RunEvent } from '../../../driver/run/events';
 import type { Phase } from '../../../driver/run/phases';
 import { Picture } from '../../../driver/show/picture';
@@ -16,8 +15,9 @@ const SECOND = 1000;
 const FINISHED = [312, 298, 305, 341, 327];
 
 describe('docs/live-view.svg', () => {
-  before(() => Object.assign(pc, pc.createColors(true)));
-  after(() => Object.assign(pc, pc.createColors()));
+  const { env } = process;
+  before(() => (process.env = { FORCE_COLOR: '1' }));
+  after(() => (process.env = env));
 
   it('matches the current live view', () => {
     const svg = terminalSvg('prox-ops roll, replacing node 6 of 15', `$ npx prox-ops roll\n${liveView()}`, COLUMNS);

@@ -1,4 +1,3 @@
-import { escapeRegExp } from 'es-toolkit/string/escapeRegExp';
 import type { Settings } from '../contract/contract.js';
 import { shellWord } from '../shellWord.js';
 import { type Finding, refuseBlockers } from './finding.js';
@@ -53,7 +52,7 @@ function withGentlerWay(loss: Finding): Finding {
 /** `*` does not match the colon, so a pattern for claims never accepts a directory, or a name like `emptyDir:shop/db`. */
 export function matchesName(pattern: string, name: string): boolean {
   const parts = pattern.replace(/\/+$/, '').split(/\*+/);
-  return new RegExp(`^${parts.map(escapeRegExp).join('[^:]*')}$`).test(name);
+  return new RegExp(`^${parts.map(RegExp.escape).join('[^:]*')}$`).test(name);
 }
 
 function howToAcceptLoss(names: readonly string[]): string {

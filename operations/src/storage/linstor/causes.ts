@@ -1,4 +1,3 @@
-import { groupBy } from 'es-toolkit/array/groupBy';
 import type { LinstorResource } from '../../clients/linstor/types.js';
 import { listed } from '../../runtime/errors.js';
 import type { StorageKind } from '../../runtime/findings/causeKinds.js';
@@ -57,7 +56,7 @@ export function replicaCauses({ nodes, resources }: Satellites, away: readonly s
   const offline = [...new Set(resources.map(({ node_name: node }) => node))].filter(
     (node) => !isOnline(nodes, node) && !isAmongNames(node, away),
   );
-  const faulty = Object.values(groupBy(resources, ({ name }) => name)).filter((one) => faults(one, away).length > 0);
+  const faulty = [...Map.groupBy(resources, ({ name }) => name).values()].filter((one) => faults(one, away).length > 0);
   const rowOf = (replicas: LinstorResource[]): (typeof OF_REPLICAS)[number] | undefined => {
     const own = faults(replicas, [...away, ...offline]);
     const states = [...own, ...replicas.flatMap(runningSyncs)].join();

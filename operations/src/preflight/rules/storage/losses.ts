@@ -1,4 +1,3 @@
-import { groupBy } from 'es-toolkit/array/groupBy';
 import { partition } from 'es-toolkit/array/partition';
 import type { Settings } from '../../../runtime/contract/contract.js';
 import { acceptedBy, howToRestoreDisk, isLossAccepted } from '../../../storage/acceptance.js';
@@ -28,7 +27,7 @@ export function lossFindings(
     (copy) => isLossAccepted(copy, settings) || (isGone && isDaemonDirectory(copy)),
   );
   const isUnconfirmed = (copy: LastCopy): boolean => isUnreachable && mayBeOnDataDisk(copy);
-  const byReason = groupBy(accepted, (copy) =>
+  const byReason = Map.groupBy(accepted, (copy) =>
     isUnconfirmed(copy) ? 'this is accepted; it stays if it is on the data disk' : reasonOf(copy, settings),
   );
   return [
@@ -43,7 +42,7 @@ export function lossFindings(
         ...(isNameable && { lost: [copy.name] }),
       });
     }),
-    ...Object.entries(byReason).map(([reason, copies]) => {
+    ...[...byReason].map(([reason, copies]) => {
       const only = copies.length === 1 ? copies[0] : undefined;
       const names = copies.map(({ name }) => name);
       const what = only ? copyName(only) : `The ${copies.length} volumes ${named(names, Infinity)}`;

@@ -9,7 +9,7 @@ import { checkStackText } from '../../driver/stack/stackDocument';
 const SECRET = 'Zq7pw91xKd3';
 
 describe('the reader of YAML', () => {
-  it('quotes no value in an error or a warning', () => {
+  it('quotes no value in an error or a warning', async () => {
     const marks = fc.string({ unit: fc.constantFrom(...'>|!&*%@`"\'\\[]{},:#?- \t\n\u00a0<a1'), maxLength: 4 });
     const place = fc.constantFrom(
       'a:\n  password: V\nb: 1\n',
@@ -38,7 +38,7 @@ describe('the reader of YAML', () => {
       const said = [documentsIn, kubernetesValues, firstValues].flatMap((read) => messagesOf(() => read(text)));
       assert.doesNotMatch(JSON.stringify([said, ofStack]), /Zq7pw|91xKd3/);
     });
-    fc.assert(quotesNothing, { seed: 101, numRuns: 1500 });
+    await fc.assert(quotesNothing, { seed: 101, numRuns: 1500 });
     process.off('warning', listen);
     assert.ok(errors > 1500, `only ${errors} errors were tried`);
     assert.deepEqual(warnings, []);

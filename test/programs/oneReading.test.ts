@@ -64,7 +64,7 @@ describe('the stack file, with the real Pulumi and talosctl', function () {
   }
 
   it('has the same values for prox-ops and Pulumi', async () => {
-    const typed = fc.sample(VALUE, 10_000).map(([scalar, form]) => form.split('%').join(scalar));
+    const typed = (await fc.sample(VALUE, { numRuns: 10_000 })).map(([scalar, form]) => form.split('%').join(scalar));
     const lines = [...new Set(typed)]
       .map((value) => `  - v: ${value}\n`)
       .filter((line) => {

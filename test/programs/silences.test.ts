@@ -191,7 +191,7 @@ describe('silences in a real Alertmanager', function () {
         // As the kubelet: both streams begin with two bytes for the port.
         for (const stream of [0, 1]) channel.send(Buffer.from([stream, 0, 0]));
         const pod = connect(real.port, '127.0.0.1').on('error', () => undefined);
-        pod.on('data', (data) => channel.send(Buffer.concat([Buffer.from([0]), data])));
+        pod.on('data', (data: Buffer) => channel.send(Buffer.concat([Buffer.from([0]), data])));
         pod.on('close', () => channel.close());
         channel.on('message', (data) => pod.write(data.subarray(1)));
         channel.on('close', () => pod.destroy());

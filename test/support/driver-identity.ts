@@ -29,7 +29,7 @@ async function writeKubeconfigOf(
   const { status } = await admin.makeApiClient(CoreV1Api).createNamespacedServiceAccountToken(request);
   const driver = new KubeConfig();
   const [cluster] = admin.clusters;
-  if (!cluster || !status) throw new Error('expected a cluster and a token');
+  if (!cluster || !status?.token) throw new Error('expected a cluster and a token');
   driver.loadFromClusterAndUser(cluster, { name: account.name, token: status.token });
   writeFileSync(path, driver.exportConfig(), { mode: 0o600 });
 }

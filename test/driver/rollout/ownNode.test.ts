@@ -35,9 +35,9 @@ describe('driver/rollout/guards/ownNode: the order of a rollout', () => {
     assert.deepEqual(ownNodeLast(nodes, 'w1'), nodes);
   });
 
-  it('keeps control planes first and all other nodes in order, for any own node', () => {
+  it('keeps control planes first and all other nodes in order, for any own node', async () => {
     const plans = fc.record({ controlPlanes: fc.nat(4), workers: fc.nat(6), own: fc.nat(12) });
-    fc.assert(
+    await fc.assert(
       fc.property(plans, ({ controlPlanes, workers, own }) => {
         const made = (count: number, role: PlannedNode['role']) =>
           Array.from({ length: count }, (_, index) => node(`${role}-${index}`, role));

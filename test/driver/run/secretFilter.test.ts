@@ -60,9 +60,9 @@ describe('driver/run/secretFilter', () => {
     );
   });
 
-  it('I7 removes secrets from all output of a run, also parts of them and encoded ones', () => {
+  it('I7 removes secrets from all output of a run, also parts of them and encoded ones', async () => {
     let count = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(secret, encoding, fc.nat(20), (value, encode, cut) => {
         const filter = new SecretFilter();
         filter.add(value);

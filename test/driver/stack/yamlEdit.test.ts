@@ -85,11 +85,11 @@ describe('driver/stack/yamlEdit', () => {
     }
   });
 
-  it('keeps the comment of every entry that stays in a list', () => {
+  it('keeps the comment of every entry that stays in a list', async () => {
     const entry = fc.oneof(fc.nat(5), fc.record({ x: fc.nat(2), y: fc.array(fc.nat(2)) }, { noNullPrototype: true }));
     const lists = fc.uniqueArray(entry, { minLength: 1, selector: (one) => JSON.stringify(one) });
     const edits = lists.chain((list) => fc.tuple(fc.constant(list), fc.subarray(list, { minLength: 1 }), fc.nat()));
-    fc.assert(
+    await fc.assert(
       fc.property(edits, ([list, kept, place]) => {
         const lines = (entries: unknown[]) => entries.map((one) => `  - ${JSON.stringify(one)} # stays`);
         const wanted = (kept as unknown[]).toSpliced(place % (kept.length + 1), 0, 'new');

@@ -86,7 +86,7 @@ describe("patches that are drawn from Talos' schema", function () {
     const base = validate(smallStack({ releases: { active: 'a', a: { talos: 'v1.14.8', kubernetes: 'v1.35.0' } } }));
     const { first } = planCluster(base);
     const arrived = new Set<string>();
-    for (const own of fc.sample(patches, { seed: SEED, numRuns: 6 })) {
+    for (const own of await fc.sample(patches, { seed: SEED, numRuns: 6 })) {
       const nodes = { ...base.nodes, [first.name]: { ...base.nodes[first.name]!, patches: own } };
       const config = { ...base, nodes };
       const node = planCluster(config).first;

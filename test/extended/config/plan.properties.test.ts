@@ -8,13 +8,13 @@ import { clusters, fewerNodes, reordered } from '../../support/clusters';
 function forAny(
   vary: (config: StackConfig) => fc.Arbitrary<StackConfig>,
   check: (one: StackConfig, other: StackConfig) => void,
-): void {
+): Promise<void> {
   const pairs = clusters().chain((config) => fc.tuple(fc.constant(config), vary(config)));
-  fc.assert(fc.property(pairs, ([one, other]) => check(one, other)));
+  return fc.assert(fc.property(pairs, ([one, other]) => check(one, other)));
 }
 
-function forAnyPlan(check: (plan: ClusterPlan, config: StackConfig) => void): void {
-  fc.assert(fc.property(clusters(), (config) => check(planCluster(config), config)));
+function forAnyPlan(check: (plan: ClusterPlan, config: StackConfig) => void): Promise<void> {
+  return fc.assert(fc.property(clusters(), (config) => check(planCluster(config), config)));
 }
 
 /** The properties of a node that never change. */
@@ -23,35 +23,35 @@ function identity({ name, vmId, uuid, address, nics }: NodePlan): object {
 }
 
 describe('config/plan, for any cluster', () => {
-  it('does not depend on the order of the nodes in the file', () => {
-    forAny(reordered, (one, other) => {
+  it('does not depend on the order of the nodes in the file', async () => {
+    await forAny(reordered, (one, other) => {
       assert.deepEqual(planCluster(other), planCluster(one));
     });
   });
 
-  it('does not change other nodes when one is added or removed', () => {
-    forAny(fewerNodes, (all, fewer) => {
+  it('does not change other nodes when one is added or removed', async () => {
+    await forAny(fewerNodes, (all, fewer) => {
       const names = Object.keys(fewer.nodes);
       const kept = planCluster(all).nodes.filter(({ name }) => names.includes(name));
       assert.deepEqual(planCluster(fewer).nodes, kept);
     });
   });
 
-  it('does not change other templates when a node is added or removed', () => {
-    forAny(fewerNodes, (all, fewer) => {
+  it('does not change other templates when a node is added or removed', async () => {
+    await forAny(fewerNodes, (all, fewer) => {
       const templates = new Map(planCluster(all).templates.map((template) => [template.key, template]));
       for (const template of planCluster(fewer).templates) assert.deepEqual(template, templates.get(template.key));
     });
   });
 
-  it("changes only a node's release, not its identity, with another active slot", () => {
+  it("changes only a node's release, not its identity, with another active slot", async () => {
     const swapped = ({ releases, ...rest }: StackConfig): fc.Arbitrary<StackConfig> => {
       const { active, a, b } = releases;
       const release = a ?? b;
       assert.ok(release);
       return fc.constant({ ...rest, releases: { active: active === 'a' ? 'b' : 'a', a: release, b: release } });
     };
-    forAny(swapped, (one, other) => {
+    await forAny(swapped, (one, other) => {
       const [before, after] = [planCluster(one), planCluster(other)];
       assert.deepEqual(after.nodes.map(identity), before.nodes.map(identity));
       const common = after.nodes.filter((node, index) => node.templateVmId === before.nodes[index]?.templateVmId);
@@ -59,20 +59,20 @@ describe('config/plan, for any cluster', () => {
     });
   });
 
-  it('does not change when a host is appended', () => {
+  it('does not change when a host is appended', async () => {
     const appended = (config: StackConfig): fc.Arbitrary<StackConfig> => {
       const [first] = config.proxmox.hosts;
       assert.ok(first);
       const host: HostConfig = { ...first, name: 'zz-appended' };
       return fc.constant({ ...config, proxmox: { ...config.proxmox, hosts: [...config.proxmox.hosts, host] } });
     };
-    forAny(appended, (one, other) => {
+    await forAny(appended, (one, other) => {
       assert.deepEqual(planCluster(other), planCluster(one));
     });
   });
 
-  it('has unique ids, names and UUIDs of VMs, and unique MACs of NICs', () => {
-    forAnyPlan(({ nodes, templates }) => {
+  it('has unique ids, names and UUIDs of VMs, and unique MACs of NICs', async () => {
+    await forAnyPlan(({ nodes, templates }) => {
       const active = new Set(nodes.map(({ slot }) => slot));
       const unique: Record<string, (string | number)[]> = {
         'VM id': [...nodes, ...templates].map(({ vmId }) => vmId),
@@ -87,8 +87,8 @@ describe('config/plan, for any cluster', () => {
     });
   });
 
-  it('has separate ids for each slot, and the same templates in both', () => {
-    forAnyPlan(({ templates }, { proxmox, releases }) => {
+  it('has separate ids for each slot, and the same templates in both', async () => {
+    await forAnyPlan(({ templates }, { proxmox, releases }) => {
       for (const { slot, vmId } of templates) {
         const first = proxmox.templateIds[slot];
         assert.ok(vmId >= first && vmId < first + proxmox.hosts.length * 2, `${vmId} is outside slot ${slot}`);
@@ -100,8 +100,8 @@ describe('config/plan, for any cluster', () => {
     });
   });
 
-  it('has a template for every node on its host, and no unused ones', () => {
-    forAnyPlan(({ nodes, templates }) => {
+  it('has a template for every node on its host, and no unused ones', async () => {
+    await forAnyPlan(({ nodes, templates }) => {
       for (const node of nodes) {
         const template = templates.find(({ key }) => key === node.template);
         assert.equal(template?.vmId, node.templateVmId);
@@ -116,8 +116,8 @@ describe('config/plan, for any cluster', () => {
     });
   });
 
-  it('replaces control planes first, then by VM id; the first control plane is the one that bootstraps', () => {
-    forAnyPlan(({ nodes, controlPlanes, first }) => {
+  it('replaces control planes first, then by VM id; the first control plane is the one that bootstraps', async () => {
+    await forAnyPlan(({ nodes, controlPlanes, first }) => {
       assert.deepEqual(nodes.slice(0, controlPlanes.length), controlPlanes);
       assert.ok(nodes.slice(controlPlanes.length).every(({ role }) => role === 'worker'));
       assert.deepEqual([...nodes].reverse().sort(replacementOrder), nodes);

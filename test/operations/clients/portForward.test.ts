@@ -55,7 +55,7 @@ describe('LINSTOR through the API server', () => {
     if (refuse) return channel.send(Buffer.concat([Buffer.from([1]), Buffer.from(refuse)]));
     const socket = connect(controller.port, '127.0.0.1');
     open.add(socket);
-    socket.on('data', (data) => channel.send(Buffer.concat([Buffer.from([0]), data])));
+    socket.on('data', (data: Buffer) => channel.send(Buffer.concat([Buffer.from([0]), data])));
     socket.on('close', () => channel.close());
     channel.on('message', (data) => data[0] === 0 && socket.write(data.subarray(1)));
     channel.on('close', () => socket.destroy());

@@ -31,7 +31,7 @@ describe('resources that a teardown deletes or keeps', () => {
     assert.deepEqual(deleted, ['gate']);
   });
 
-  it('never deletes a resource that a kept one needs, in any state', () => {
+  it('never deletes a resource that a kept one needs, in any state', async () => {
     const states = fc.integer({ min: 1, max: 12 }).chain((count) => {
       const needs = Array.from({ length: count }, (_, index) =>
         fc.record({
@@ -42,7 +42,7 @@ describe('resources that a teardown deletes or keeps', () => {
       );
       return fc.tuple(...needs);
     });
-    fc.assert(
+    await fc.assert(
       fc.property(states, (needs) => {
         const resources = needs.map(({ dependencies, parent }, index) => entry(`r${index}`, { dependencies, parent }));
         const kept = new Set(needs.flatMap(({ kept }, index) => (kept ? [`r${index}`] : [])));

@@ -44,7 +44,7 @@ describe('orphans: a disk image without an owner', () => {
     assert.deepEqual(verdicts(evidence({ images: two(false) })), ['stale', 'stale']);
   });
 
-  it('gets no advice to remove it while a source does not answer', () => {
+  it('gets no advice to remove it while a source does not answer', async () => {
     const id = fc.integer({ min: 8000, max: 8004 });
     const sources = fc.record({
       images: fc.array(
@@ -55,7 +55,7 @@ describe('orphans: a disk image without an owner', () => {
       jobs: fc.array(id).map((ids) => new Set(ids)),
       unknown: fc.array(fc.constant('odin: does not answer'), { minLength: 1, maxLength: 2 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(sources, (found) => {
         assert.equal(verdicts(evidence(found)).includes('stale'), false);
       }),

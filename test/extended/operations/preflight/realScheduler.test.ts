@@ -41,8 +41,9 @@ describe('preflight: the scheduling rules match kube-scheduler', () => {
     await stage.close();
   });
 
-  for (const [index, world] of fc.sample(worlds(SIZE), { seed: SEED, numRuns: WORLDS }).entries()) {
-    it(`world ${index + 1}: ${world.incoming.length} pods on ${SIZE} nodes with ${world.running.length} pods`, async () => {
+  for (let index = 0; index < WORLDS; index++) {
+    it(`world ${index + 1}, with ${SIZE} nodes`, async () => {
+      const world = (await fc.sample(worlds(SIZE), { seed: SEED, numRuns: WORLDS }))[index]!;
       await build(api, probes, world, index);
       const scene = new Scene(await read(api));
       const verdicts = { fits: 0, not: 0 };

@@ -307,7 +307,7 @@ describe('workers that can be replaced at the same time', () => {
     assert.deepEqual(nextBatch(cluster.snapshot(), request, 2), { indexes: [0, 1] });
   });
 
-  it('meet these rules in random clusters: each node once, in order, within the limit, and nothing shared', () => {
+  it('meet these rules in random clusters: each node once, in order, within the limit, and nothing shared', async () => {
     const clusters = fc.record({
       workers: fc.integer({ min: 0, max: 9 }),
       hosts: fc.integer({ min: 1, max: 9 }),
@@ -316,7 +316,7 @@ describe('workers that can be replaced at the same time', () => {
       allowed: fc.nat(3),
       limit: fc.integer({ min: 1, max: 4 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(clusters, ({ workers, hosts, replicas, pods, allowed, limit }) => {
         const random = new Cluster(workers, hosts);
         const placed = new Set<string>();

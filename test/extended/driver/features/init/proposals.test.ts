@@ -80,7 +80,7 @@ describe('the proposals of prox-ops init', () => {
       space: fc.constantFrom(5, 30, 54, 141, 348, 1800),
     });
     const sizes = fc.record({ controlPlanes: fc.constantFrom(1, 3, 5), workers: fc.nat(4) });
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.array(hardware, { minLength: 1, maxLength: 5 }),
       fc.subarray([storage('rbd', 150), storage('cifs', 8000)]),
       fc.option(sizes, { nil: undefined, freq: 2 }),

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { documentsIn, kubernetesValues } from '../../config/reading/patchText';
 import { yamlValue } from '../../config/reading/yaml';
 import { firstValues } from '../../config/reading/yamlDocuments';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readYaml, yamlValue } from '../../config/reading/yaml';
 import { unreadableText } from '../../driver/stack/misreadings';
 import { ensureTools } from '../../tools/index';

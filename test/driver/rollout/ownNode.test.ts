@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { CommandError } from '../../../driver/run/exit';
 import { ownNodeLast } from '../../../config/planner/order';
 import { ownNode, refuseOwnNode } from '../../../driver/rollout/guards/ownNode';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { RunEvent } from '../../../driver/run/events';
 import { postFor } from '../../../driver/show/notify/bodies';
 import { messageFor } from '../../../driver/show/notify/messages';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parse } from 'yaml';
 import { setRelease } from '../../../driver/stack/stackFile';
 import { withValue, withValues } from '../../../driver/stack/yamlEdit';

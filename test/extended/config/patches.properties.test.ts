@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseAllDocuments } from 'yaml';
 import { patchLayers } from '../../../config/machines/machinePatches';
 import { overwrittenSettings } from '../../../config/patches/overwritten';

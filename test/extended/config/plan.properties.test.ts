@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { planCluster, replacementOrder, type ClusterPlan, type NodePlan } from '../../../config/plan';
 import type { HostConfig, StackConfig } from '../../../config/schema';
 import { clusters, fewerNodes, reordered } from '../../support/clusters';

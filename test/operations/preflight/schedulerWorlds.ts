@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Generated clusters for the comparison with the real scheduler. There are few values, so that rules often match. */
 

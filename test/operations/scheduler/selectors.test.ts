@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { V1LabelSelector } from '@kubernetes/client-node';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { lookupBySelector, selectedAmong, selects } from '../../../operations/src/scheduler/selectors';
 
 const name = fc.constantFrom('a', 'b', 'c');

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { StateEntry } from '../../../../driver/engine/state/deployment';
 import { selectResources } from '../../../../driver/features/destroy/tearDown';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Evidence } from '../../../../driver/features/orphans/evidence';
 import { judgeLeftovers } from '../../../../driver/features/orphans/judge';
 import type { OwnedByStack } from '../../../../driver/features/orphans/own';

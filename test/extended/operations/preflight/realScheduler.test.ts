@@ -1,6 +1,6 @@
 import type { Pod, Node } from '../../../../operations/src/clients/kubernetesObjects';
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Connection } from '../../../../lab/kubernetes/connection';
 import { whyNot } from '../../../../operations/src/scheduler/fit';
 import { Scene, type SceneObjects } from '../../../../operations/src/scheduler/scene';

@@ -1,6 +1,6 @@
 import type { Budget, Pod, Node } from '../../../../operations/src/clients/kubernetesObjects';
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DEFAULT_SETTINGS } from '../../../../operations/src/runtime/contract/settings';
 import { formBatches, nextBatch } from '../../../../operations/src/preflight/batches/batches';
 import type { NodeChange, PreflightRequest } from '../../../../operations/src/preflight/request';

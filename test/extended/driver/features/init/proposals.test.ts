@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runtime } from '@pulumi/pulumi';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { LiveHost, LiveStorage } from '@prox-ops/operations/clients/proxmox/details';
 import { pins } from '../../../../../config/shapes/pins';
 import { validate } from '../../../../../config/validate';

@@ -5,7 +5,13 @@ import { patchesOf } from '../../config/nodes/bootConfiguration';
 import { valueAt, withValueAt, type Mapping } from '../../config/reading/values';
 import type { StackConfig } from '../../config/schema';
 import { differenceOf } from '../plan/machines/configuration';
-import { editsFor, onlyIn, patchesFrom, settingChanges, type ValueChange } from '../plan/machines/settings';
+import {
+  editsFor,
+  onlyIn,
+  patchesFrom,
+  settingChanges,
+  type ValueChange,
+} from '@prox-ops/operations/talosForm/valueChanges';
 import type { MachineDifference } from '../plan/rollPlan';
 import type { StackFileEdit } from '../stack/stackFile';
 

@@ -10,7 +10,7 @@ import { type StackState, VM_TYPE } from '../engine/state/state';
 import { SECRETS_TYPE } from '../engine/state/stateEntries';
 import { inputsOf } from '../engine/vms/appliedVm';
 import { appliedConfiguration } from '../plan/machines/compare';
-import { isSetByProxOps } from '../plan/machines/configuration';
+import { isSetByProxOps } from '@prox-ops/operations/talosForm/valueChanges';
 import { configurationsOf } from '../plan/machines/render';
 import { warn } from '../../tools/print';
 import { Blocked } from '../run/exit';

@@ -84,7 +84,8 @@ export async function askPreflight(
   const { deps } = clusterPorts(stack);
   const site = siteIn(context);
   const halfReplaced = plan.command === 'rollback' ? state.halfReplacedNodes() : [];
-  const request = { ...preflightRequest(plan, config), halfReplaced };
+  const lastUpgraded = plan.command === 'rollback' ? await readLastUpgraded(stack) : undefined;
+  const request = { ...preflightRequest(plan, config), halfReplaced, lastUpgraded };
   const input = { ...context, stack, plan, request, site, live: kubernetesIn(context), compared };
   return findProblems({ ...snapshot, causes }, request, controlPlanes, (holder) => deps.processes.gone(holder), {
     results: await askRules(rules, input),
@@ -92,6 +93,18 @@ export async function askPreflight(
     withOldVm: state.halfReplacedNodes().filter((name) => state.ofNode(name).some(isJoin)),
     withWayToOtherHost: (found) => withWayToOtherHost(found, request.changes, state, site),
   });
+}
+
+/** Milliseconds for which a rollback counts as the answer to an upgrade. */
+const JUST_UPGRADED = 24 * 3_600_000;
+
+/** A script or a person may find the fault only after the node has passed its checks. */
+async function readLastUpgraded(stack: Stack): Promise<string | undefined> {
+  const events = await planPorts(stack).readRecentEvents(stack.workspace.workDir, stack.name);
+  const last = events
+    .filter((event) => event.type === 'node.finished')
+    .findLast(({ outcome }) => ['replaced', 'updated', 'finished'].includes(outcome));
+  return last && clusterPorts(stack).clock.now() - Date.parse(last.at) < JUST_UPGRADED ? last.node : undefined;
 }
 
 async function askRules(rules: typeof RULES, input: Omit<RuleInput, 'nodes'>): Promise<RuleResult[]> {

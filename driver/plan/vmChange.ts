@@ -4,7 +4,7 @@ import type { Difference, SizeChange } from '../../config/planner/differences';
 import { isInProperties, topProperty, vmMethodsOf, type VmMethod } from '../../config/planner/vmProperties';
 import { valueAt } from '../../config/reading/values';
 import type { ResourceChange } from '../engine/pulumi/changes';
-import { mappingsInList } from './machines/documents';
+import { mappingsInList } from '@prox-ops/operations/talosForm/mainDocument';
 
 /** Values that make the VM another machine, or move one of its disks, by the property that has them. */
 const IDENTITY: Record<string, (inputs: unknown) => unknown> = {

@@ -6,7 +6,7 @@ import type { SiteDetails, LiveHost } from '@prox-ops/operations/clients/proxmox
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { hasHostnameDocument, newestContract } from '../../../config/releases/contract';
 import { mapping, type Mapping } from '../../../config/reading/values';
-import { mainDocument } from '../../plan/machines/documents';
+import { mainDocument } from '@prox-ops/operations/talosForm/mainDocument';
 import { composeImages, composeVariants, type Variants } from './composeVariants';
 import { withDerivedLabels, withSharedKeys } from './composeRoles';
 import {

@@ -11,7 +11,7 @@ import {
 } from '../../../config/values/ip';
 import { linkAddressesIn } from '../../../config/machines/nics';
 import { mapping, textsIn, type Mapping } from '../../../config/reading/values';
-import { INTERFACES, mainDocument, mappingsInList } from '../../plan/machines/documents';
+import { INTERFACES, mainDocument, mappingsInList } from '@prox-ops/operations/talosForm/mainDocument';
 import type { Findings } from './findings';
 import { nestedValue, asText } from './liveCluster';
 import type { Pair } from './pairing';

@@ -6,7 +6,7 @@ import type { DataDiskPlan } from '../../../config/nodes/placement';
 import { reservedTags } from '../../../config/plan';
 import { mapping, type Mapping } from '../../../config/reading/values';
 import type { Variant } from '../../../config/schema';
-import { mainDocument, mappingsInList } from '../../plan/machines/documents';
+import { mainDocument, mappingsInList } from '@prox-ops/operations/talosForm/mainDocument';
 import { furtherNics, ipv6In, liveNics, cloudInitServers } from './composeNetwork';
 import { nestedValue, asText } from './liveCluster';
 import type { Pair } from './pairing';

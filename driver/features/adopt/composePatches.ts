@@ -5,11 +5,11 @@ import { contractOf, hasHostnameDocument } from '../../../config/releases/contra
 import { mapping, valueAt, withValueAt, type Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { validate } from '../../../config/validate';
-import { isSetByProxOps } from '../../plan/machines/configuration';
-import { mainDocument, mappingsInList } from '../../plan/machines/documents';
+import { mainDocument, mappingsInList } from '@prox-ops/operations/talosForm/mainDocument';
 import { render } from '../../plan/machines/render';
 import type { Plaintexts } from '../../engine/access/stackSecrets';
 import {
+  isSetByProxOps,
   editsFor,
   isSameSetting,
   onlyIn,
@@ -17,7 +17,7 @@ import {
   settingChanges,
   type PatchStep,
   type ValueChange,
-} from '../../plan/machines/settings';
+} from '@prox-ops/operations/talosForm/valueChanges';
 import { isSecret, mapTexts } from '../../plan/machines/shown';
 import { fitsWorker } from './forWorkers';
 import { nestedValue as settingAt, asText as textOf, type LiveNode } from './liveCluster';

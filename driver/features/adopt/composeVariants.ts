@@ -2,7 +2,7 @@ import { hasGpuDrivers, presentName } from '../../../config/nodes/conditions';
 import { mayHaveGpu } from '../../../config/nodes/variants';
 import { textsIn, type Mapping } from '../../../config/reading/values';
 import type { Variant } from '../../../config/schema';
-import { mainDocument } from '../../plan/machines/documents';
+import { mainDocument } from '@prox-ops/operations/talosForm/mainDocument';
 import { pciDevicesOf } from './composeNodes';
 import { nestedValue, asText } from './liveCluster';
 import type { Pair } from './pairing';

@@ -11,7 +11,7 @@ import { differenceOf } from '../../plan/machines/configuration';
 import { rewrittenKinds } from '../../plan/machines/newForm';
 import { type Plaintexts, withPlaintexts } from '../../engine/access/stackSecrets';
 import type { MachineDifference } from '../../plan/rollPlan';
-import { settingChanges } from '../../plan/machines/settings';
+import { settingChanges } from '@prox-ops/operations/talosForm/valueChanges';
 import { compareVm, argumentsToKeep } from '../../plan/machines/vm';
 import { nextConfiguration, withPatches } from './composePatches';
 import { plannedPairs, type Pair } from './pairing';

@@ -5,7 +5,7 @@ import { DATA_DISK_KEY } from '@prox-ops/operations/clients/diskSlots';
 import type { Mapping } from '@prox-ops/operations/runtime/values';
 import type { Findings } from './findings';
 import type { Pair } from './pairing';
-import { mainDocument, mappingsInList } from '../../plan/machines/documents';
+import { mainDocument, mappingsInList } from '@prox-ops/operations/talosForm/mainDocument';
 import { nestedValue, asText } from './liveCluster';
 
 function furtherDiskSlots(options: Pair['options']): string[] {

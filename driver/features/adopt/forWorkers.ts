@@ -1,5 +1,5 @@
 import { labelProblems } from '../../../config/nodes/labels';
-import type { ValueChange } from '../../plan/machines/settings';
+import type { ValueChange } from '@prox-ops/operations/talosForm/valueChanges';
 
 /* What the first worker of a cluster gets from its control planes. */
 

@@ -9,7 +9,7 @@ import { mapping, valueAt, withValueAt, type Mapping } from '../../../config/rea
 import { roomForSettings } from '../../../config/rules/size';
 import { findSecrets } from '../../../config/values/secrets';
 import type { Plaintexts } from '../../engine/access/stackSecrets';
-import { mappingsInList } from '../../plan/machines/documents';
+import { mappingsInList } from '@prox-ops/operations/talosForm/mainDocument';
 import { yamlDocument } from '../../plan/machines/shown';
 
 /** Bytes that stay free for the owner's later edits. The CRDs of the Gateway API alone would not fit into a stack file. */

@@ -5,7 +5,7 @@ import type { Link } from '@prox-ops/operations/clients/talosOutput';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { familyOf } from '../../../config/values/ip';
 import { textsIn, valueAt, type Mapping } from '../../../config/reading/values';
-import { mainDocument } from '../../plan/machines/documents';
+import { mainDocument } from '@prox-ops/operations/talosForm/mainDocument';
 import { readImage, type LiveImage } from '../../plan/machines/image';
 
 export interface LiveNode extends LiveImage {

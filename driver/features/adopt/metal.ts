@@ -1,7 +1,7 @@
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { textsIn } from '../../../config/reading/values';
-import { mainDocument } from '../../plan/machines/documents';
+import { mainDocument } from '@prox-ops/operations/talosForm/mainDocument';
 import type { Findings } from './findings';
 import { nestedValue, asText, type LiveNode } from './liveCluster';
 import type { Pair } from './pairing';

@@ -3,7 +3,7 @@ import { hasOwnNetwork, LINK_KIND } from '../../../config/machines/nics';
 import type { NodePlan } from '../../../config/plan';
 import { mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
-import { settingChanges, type ValueChange } from '../../plan/machines/settings';
+import { settingChanges, type ValueChange } from '@prox-ops/operations/talosForm/valueChanges';
 import { fitsWorker, isOfVip } from './forWorkers';
 import type { LiveNode } from './liveCluster';
 import { byOwner, type Owner, type SharingRules } from './sharing';

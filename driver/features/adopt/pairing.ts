@@ -5,7 +5,7 @@ import { planCluster, type NodePlan } from '../../../config/plan';
 import type { Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { macsOf } from '../../plan/machines/compare';
-import { byHardwareAddress } from '../../plan/machines/documents';
+import { byHardwareAddress } from '@prox-ops/operations/talosForm/mainDocument';
 import type { Findings } from './findings';
 import type { LiveNode } from './liveCluster';
 

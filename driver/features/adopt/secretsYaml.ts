@@ -3,7 +3,7 @@ import { stringify } from 'yaml';
 import { readSavedText, Unreadable } from '../../../config/reading/textFile';
 import { firstValues } from '../../../config/reading/yamlDocuments';
 import { named } from '@prox-ops/operations/runtime/words';
-import { mainDocument } from '../../plan/machines/documents';
+import { mainDocument } from '@prox-ops/operations/talosForm/mainDocument';
 import { decryptedFile } from '../../stack/encryptedFiles';
 import type { Findings } from './findings';
 import { nestedValue, type LiveNode } from './liveCluster';

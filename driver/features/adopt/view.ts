@@ -2,7 +2,7 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { whyRefused } from '@prox-ops/operations/vmOptions/refusedOptions';
 import type { Project } from '../../engine/project/project';
-import { isSetByProxOps } from '../../plan/machines/configuration';
+import { isSetByProxOps } from '@prox-ops/operations/talosForm/valueChanges';
 import { differenceLines } from '../../show/differences';
 import type { Adoption } from './adopt';
 import type { Deviation } from './findings';

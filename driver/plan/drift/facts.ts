@@ -13,7 +13,7 @@ import { ownCaCertificates } from '../../engine/state/owner';
 import { clusterPorts, isActive } from '../../engine/access/ports';
 import type { StackState } from '../../engine/state/state';
 import { appliedConfiguration } from '../machines/compare';
-import { mappingsInList } from '../machines/documents';
+import { mappingsInList } from '@prox-ops/operations/talosForm/mainDocument';
 import { planPorts } from '../ports';
 import type { StackView, StackAndState } from '../../engine/view';
 import type { ReadableStack } from '../../engine/state/directRead';

@@ -14,7 +14,7 @@ import {
   type SizeChange,
 } from '../../../config/planner/differences';
 import { topProperty } from '../../../config/planner/vmProperties';
-import { mappingsInList } from '../machines/documents';
+import { mappingsInList } from '@prox-ops/operations/talosForm/mainDocument';
 import { mapping } from '../../../config/reading/values';
 import { isTouched, type ResourceChange } from '../../engine/pulumi/changes';
 import { CONFIGURATION_TYPE, VM_TYPE } from '../../engine/state/state';

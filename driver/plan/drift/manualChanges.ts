@@ -10,9 +10,14 @@ import semver from 'semver';
 import { stepOf } from '../../../config/planner/differences';
 import { slotFor } from '../../../config/releases/slots';
 import type { Release, StackConfig } from '../../../config/schema';
-import { differenceOf, isSetByProxOps } from '../machines/configuration';
-import { byHardwareAddress } from '../machines/documents';
-import { changesWithStaged, isSameSetting, type ValueChange } from '../machines/settings';
+import { differenceOf } from '../machines/configuration';
+import { byHardwareAddress } from '@prox-ops/operations/talosForm/mainDocument';
+import {
+  isSetByProxOps,
+  changesWithStaged,
+  isSameSetting,
+  type ValueChange,
+} from '@prox-ops/operations/talosForm/valueChanges';
 import { oneLine } from '../machines/shown';
 import { compareVm } from '../machines/vm';
 import { actionFor } from './actions';

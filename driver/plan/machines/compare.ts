@@ -10,11 +10,11 @@ import { CONFIGURATION_TYPE, DATA_DISK_SIZE_TYPE, NODE_READY_TYPE, type StackSta
 import { plain, type StateEntry } from '../../engine/state/deployment';
 import { FOUND_CONFIGURATION } from '../../engine/state/foundConfiguration';
 import { differenceOf } from './configuration';
-import { byHardwareAddress } from './documents';
+import { byHardwareAddress } from '@prox-ops/operations/talosForm/mainDocument';
 import { compareImage, type LiveImage, hasContentsOf } from './image';
 import { rewrittenForm } from './newForm';
 import { nodeEditOf } from './nodeEdits';
-import { changesWithStaged } from './settings';
+import { changesWithStaged } from '@prox-ops/operations/talosForm/valueChanges';
 import { compareVm } from './vm';
 import { appliedVm, inputsOf } from '../../engine/vms/appliedVm';
 

@@ -1,31 +1,24 @@
 import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { decryptedValues } from '../../../config/reading/sops';
-import { INTERFACES } from './documents';
-import { editsFor, isSameSetting, onlyIn, patchesFrom, type PatchStep, type ValueChange } from './settings';
+import { INTERFACES } from '@prox-ops/operations/talosForm/mainDocument';
+import {
+  editsFor,
+  lossIn,
+  onlyIn,
+  patchesFrom,
+  type PatchStep,
+  type ValueChange,
+} from '@prox-ops/operations/talosForm/valueChanges';
 import { HIDDEN, oneLine, withoutSecrets } from './shown';
-
-/** How Talos is installed, the node's name and role, how its NICs are selected, and what has no effect. */
-const SET_BY_PROX_OPS =
-  /^(HostnameConfig\b|persist$|machine\.(type|network\.(hostname|interfaces\.[\w:]+\.selector)|install\.(image|disk|diskSelector\..*|wipe))$)/;
-const IMAGE_OF_RELEASE = /^(ghcr\.io\/siderolabs\/kubelet|registry\.k8s\.io\/kube-[a-z-]+):v[\d.]+$/;
-
-/** Whether the next value follows from the release and the node, so that no patch should keep the live one. */
-export function isSetByProxOps({ name, live }: Pick<ValueChange, 'name' | 'live'>): boolean {
-  if (SET_BY_PROX_OPS.test(name)) return true;
-  // A newer contract has a HostnameConfig in its place. A node that lacks it would get it only with a reboot.
-  if (name === 'machine.features.stableHostname') return live !== undefined;
-  return name.endsWith('.image') && (live === undefined || (typeof live === 'string' && IMAGE_OF_RELEASE.test(live)));
-}
 
 /**
  * A change of the machine configuration, without its secrets.
  * @param encrypted the values that the stack file has as secrets.
  */
 export function differenceOf(node: string, change: ValueChange, encrypted: string[] = []): OptionDifference {
-  const { name: setting, live, next, applied } = change;
+  const { name: setting, live, next } = change;
   const isList = Array.isArray(live);
-  const vanishes = !isSetByProxOps(change) && (isList ? onlyIn(live, next).length > 0 : live !== undefined);
-  const isIntended = isList ? onlyIn(live, next, applied).length === 0 : !isSameSetting(applied, next);
+  const { vanishes, isIntended } = lossIn(change);
   const texts = JSON.stringify([live, next]);
   // A text that was removed from the stack file may have been encrypted there.
   const wasRemoved = vanishes && isIntended && (next === undefined || (isList && onlyIn(next, live).length === 0));

@@ -18,7 +18,7 @@ import { listOf, mapping, valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import type { Sides } from '../drift/sides';
 import { macsOf } from './compare';
-import { mainDocument } from './documents';
+import { mainDocument } from '@prox-ops/operations/talosForm/mainDocument';
 import { withRetry } from '@prox-ops/operations/node/unlessDown';
 import { unanswered } from '../unanswered';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';

@@ -1,6 +1,6 @@
 import type { NodeEdit } from '@prox-ops/operations/preflight/rules/pods/placement';
 import { taintsOf } from '../../../config/values/taints';
-import type { ValueChange } from './settings';
+import type { ValueChange } from '@prox-ops/operations/talosForm/valueChanges';
 
 /** What these changes of a machine configuration do to the Node. A worker has its taints as a setting of the kubelet. */
 export function nodeEditOf(changes: ValueChange[]): NodeEdit {

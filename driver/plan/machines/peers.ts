@@ -8,8 +8,8 @@ import { mergedDocuments } from '../../../config/reading/merged';
 import type { Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import type { MachineDifference } from '../rollPlan';
-import { differenceOf, isSetByProxOps } from './configuration';
-import { onlyIn, settingChanges } from './settings';
+import { differenceOf } from './configuration';
+import { isSetByProxOps, onlyIn, settingChanges } from '@prox-ops/operations/talosForm/valueChanges';
 import { oneLine } from './shown';
 import { nextOptions } from './vm';
 

@@ -4,7 +4,7 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import type { ResourceChange } from '../../engine/pulumi/changes';
 import { VM_TYPE } from '../../engine/state/state';
-import { mappingsInList } from '../machines/documents';
+import { mappingsInList } from '@prox-ops/operations/talosForm/mainDocument';
 
 const { blocker } = findingsAbout('proxmox');
 

@@ -33,6 +33,8 @@ export interface NodeChange extends WithAction {
   ignoresStackFile?: true;
   /** It gets no other machine configuration. */
   keepsConfiguration?: true;
+  /** A later change gives it a part of its new release. */
+  keepsRelease?: true;
   /** It gets only another release or image, or a new VM on request. */
   keepsSettings?: true;
   /** Its VM no longer exists, and no run has deleted it. */
@@ -88,6 +90,8 @@ export interface PreflightRequest {
   updates?: { name: string; needs: ChangeRequirement[] }[];
   /** Nodes that count as out of service, even if the lease does not name them. */
   halfReplaced?: string[];
+  /** Only for a rollback: the node that a run has upgraded last, if that was recently. */
+  lastUpgraded?: string | undefined;
   /** The VM ids of all nodes, by name. Without them, a batch does not consider which nodes share a host. */
   vmIds?: Record<string, number>;
   prepare: PreparedTemplate[];

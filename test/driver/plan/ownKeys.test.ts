@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { differenceOf } from '../../../driver/plan/machines/configuration';
-import { settingChanges } from '../../../driver/plan/machines/settings';
+import { settingChanges } from '@prox-ops/operations/talosForm/valueChanges';
 
 describe('a setting that a node would lose', () => {
   const toKeep = (live: object, next: object): unknown[] =>

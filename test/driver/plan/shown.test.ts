@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { differenceOf } from '../../../driver/plan/machines/configuration';
-import { settingChanges } from '../../../driver/plan/machines/settings';
+import { settingChanges } from '@prox-ops/operations/talosForm/valueChanges';
 import { isSecret, mapTexts } from '../../../driver/plan/machines/shown';
 
 const pod = (container: object): object => ({ spec: { containers: [container] } });

@@ -5,7 +5,7 @@ import { patchLayers } from '../../../config/machines/machinePatches';
 import { planCluster } from '../../../config/plan';
 import { validate } from '../../../config/validate';
 import { withoutSecrets } from '../../../driver/plan/machines/shown';
-import { settingChanges } from '../../../driver/plan/machines/settings';
+import { settingChanges } from '@prox-ops/operations/talosForm/valueChanges';
 import { newSecrets, renderMachine } from '../../../driver/stack/renderMachine';
 import { lostValues, refusedPatches } from '../../../driver/stack/talosCheck';
 import { TalosCli } from '../../../operations/src/clients/talos';

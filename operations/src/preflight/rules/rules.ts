@@ -23,6 +23,7 @@ import { earlierNodeFindings } from './pods/returnWaits.js';
 import type { PreflightRule } from '../rule.js';
 import type { KubernetesState, ClusterSnapshot } from '../snapshot.js';
 import { unreachableFindings } from './cluster/unreachable.js';
+import { apiServerDowngrades } from './versions/apiServerDowngrade.js';
 import { inOrderOfRun } from './versions/orderOfRun.js';
 import { versionFindings, versionProblem, type VersionProblem } from './versions/versions.js';
 import { workloadFindings } from './pods/workloads.js';
@@ -157,6 +158,15 @@ export const CLUSTER_RULES: ClusterRule[] = [
     }),
   },
   { concerns: 'every run', passedBy: [], find: (request, { snapshot }) => nextBoots(request, snapshot) },
+  {
+    concerns: ({ role }) => role === 'controlplane',
+    commands: ['up', 'roll', 'rollback'],
+    passedBy: [],
+    find: withApi((request, state, { unfinished, withOldVm, snapshot }) => {
+      const changes = inOrderOfRun(request.changes, unfinished, withOldVm, snapshot);
+      return apiServerDowngrades({ ...request, changes }, state, unfinished);
+    }),
+  },
   // The stack file asks for these versions. No unfinished node is the cause, and finishing it would install them.
   { concerns: waitsForCluster, passedBy: ['rollback'], find: ofVersions('unsupported') },
   // No other node can change before that one, and it may be why they are blocked.

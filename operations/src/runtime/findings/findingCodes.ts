@@ -20,6 +20,7 @@ export const LOSS_CODES = {
 export const BLOCKER_CODES = {
   'address-in-use': 'Another device seems to have the address that a node should get.',
   'api-server-down': 'A control plane does not serve the Kubernetes API.',
+  'api-server-downgrade': 'An API server goes back to an older Kubernetes, which may not understand the data in etcd.',
   'api-server-skew': 'The API servers would be more than one minor release apart.',
   'attachment-left-over': 'A leftover VolumeAttachment would keep the drain waiting.',
   'attachment-stuck': 'Kubernetes cannot detach a volume from the node.',
@@ -205,7 +206,6 @@ export const WARNING_CODES = {
   'address-unannounced': 'No remaining node announces the address of a Service while a node is away.',
   'address-without-pod': 'Cilium may announce the address of a Service from a node that has none of its pods.',
   'admission-unanswered': 'A dry run got no answer, so the plan cannot show whether a webhook refuses evictions.',
-  'api-server-downgrade': 'An API server goes back to an older Kubernetes, which may not understand the data in etcd.',
   'boot-server-moves': 'The drain moves the only server of a kind that the node needs for its boot.',
   'boots-from-medium': 'An ISO comes before the system disk in the boot order of a VM.',
   'budget-waits': 'A PodDisruptionBudget allows no eviction now, so the drain will wait.',

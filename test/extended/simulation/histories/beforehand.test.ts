@@ -107,17 +107,6 @@ describe('what prox-ops says before a change', () => {
       assert.deepEqual(named, [last.name]);
     });
 
-  it('warns of an older Kubernetes for API servers that all run the newer one', async () => {
-    await release('v1.12.4', 'v1.35.0');
-    await ops('roll');
-    await release('v1.12.4');
-    const found = (await site.plan())!.warnings.filter(({ code }) => code === 'api-server-downgrade');
-    assert.equal(found.length, 1);
-    await ops(.../prox-ops (release [\w. -]+)/.exec(JSON.stringify(found))![1]!.split(' '));
-    assert.deepEqual((await site.plan())!.nodes, []);
-    assert.match(await firstWords('rollback', 'c1'), /api-server-downgrade/);
-  });
-
   for (const removed of [[], ['c1', 'c2']])
     it(`shows how one of ${3 - removed.length} control planes gets another address`, async () => {
       for (const node of removed) set(`nodes.${node}`);

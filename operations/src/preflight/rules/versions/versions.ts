@@ -1,9 +1,8 @@
-import type { Pod, Node } from '../../../clients/kubernetesObjects.js';
-import { nodeState } from '../../../node/status.js';
+import type { Node } from '../../../clients/kubernetesObjects.js';
 import { findingsAbout, type Finding, type FindingOrList, type WayOut } from '../../../runtime/findings/finding.js';
-import { isStatic } from '../../../workloads/objects.js';
+import { insteadOfDowngrade } from './apiServerDowngrade.js';
+import { Fleet, parse, type Version, type Versioned } from './fleet.js';
 import { removedFromApi, removedFromControlPlane, type MinorUpgrade } from './removed.js';
-import type { NodeChange } from '../../request.js';
 import type { KubernetesState } from '../../snapshot.js';
 import { packagePath } from '../../../runtime/files/packagePath.js';
 import { proxOps } from '../../../runtime/findings/remedy.js';
@@ -13,13 +12,6 @@ const { blocker, warning } = findingsAbout('version');
 
 /** How many minor releases a kubelet may be older than the API server (version skew policy of Kubernetes). */
 const KUBELET_BEHIND = 3;
-
-type Versioned = Pick<NodeChange, 'name' | 'role' | 'part' | 'from' | 'release'>;
-
-interface Version {
-  major: number;
-  minor: number;
-}
 
 /** Unsupported upgrade paths: skipped minor releases, and kubelets that are newer than the API servers. */
 export function versionFindings(
@@ -65,54 +57,6 @@ export function versionProblem(
   const wanted = parse(changes.findLast(({ name }) => name === node)?.release?.kubernetes);
   const { kubelets } = new Fleet(nodes, [], unfinished);
   return [...kubelets.values()].some((text) => parse(text)?.minor === wanted?.minor) ? 'undoes update' : 'unsupported';
-}
-
-/** The versions in the cluster during the rollout. `apply` updates them after each node. */
-class Fleet {
-  readonly talos = new Map<string, string>();
-  readonly kubelets = new Map<string, string>();
-  readonly apiServers = new Map<string, string>();
-
-  constructor(
-    nodes: Node[],
-    pods: Pod[],
-    readonly unfinished: string[],
-  ) {
-    for (const { name, kubelet, talos } of nodes.map(nodeState)) {
-      this.kubelets.set(name, kubelet);
-      this.talos.set(name, talos);
-    }
-    for (const { spec } of pods.filter(isStatic)) {
-      const version = /kube-apiserver:(v[\d.]+)/.exec(spec?.containers?.[0]?.image ?? '')?.[1];
-      if (version && spec?.nodeName) this.apiServers.set(spec.nodeName, version);
-    }
-  }
-
-  apply({ name, role, release, part }: Versioned): void {
-    if (!release) {
-      this.kubelets.delete(name);
-      this.apiServers.delete(name);
-    } else if (part !== undefined) {
-      (part === 'kubelet' ? this.kubelets : this.apiServers).set(name, release.kubernetes);
-    } else {
-      this.talos.set(name, release.talos);
-      this.kubelets.set(name, release.kubernetes);
-      if (role === 'controlplane') this.apiServers.set(name, release.kubernetes);
-    }
-  }
-
-  oldest(versions: Map<string, string>): { name: string; text: string; minor: number } | undefined {
-    const known = [...versions].flatMap(([name, text]) => {
-      const version = parse(text);
-      return version ? [{ name, text, minor: version.minor }] : [];
-    });
-    return known.sort((a, b) => a.minor - b.minor)[0];
-  }
-}
-
-function parse(text: string | undefined): Version | undefined {
-  const match = /^v(\d+)\.(\d+)\./.exec(text ?? '');
-  return match ? { major: Number(match[1]), minor: Number(match[2]) } : undefined;
 }
 
 function talosPath({ name, from, release, part }: Versioned, fleet: Fleet): FindingOrList {
@@ -169,10 +113,8 @@ function kubernetesPath(change: Versioned, fleet: Fleet): FindingOrList {
   if (change.part === 'kubelet')
     return [downgrade(change, next, fleet.kubelets, about), kubeletPath(change, next, fleet, about)].flat();
   if (change.role === 'worker') return kubeletPath(change, next, fleet, about);
-  const older =
-    change.part === undefined
-      ? olderOnNewVm(change, next, fleet, about)
-      : downgrade(change, next, fleet.apiServers, about);
+  // `apiServerDowngrades` judges the other methods.
+  const older = change.part === undefined ? [] : downgrade(change, next, fleet.apiServers, about);
   return [older, controlPlanePath(change, next, fleet, about)].flat();
 }
 
@@ -185,27 +127,15 @@ function downgrade(
 ): FindingOrList {
   const found = running.get(name);
   const now = parse(found);
-  if (!now || next.minor >= now.minor) return [];
+  if (!release || !found || !now || next.minor >= now.minor) return [];
   return blocker('kubernetes-downgrade', {
     ...about,
-    found: `${found} -> ${release?.kubernetes}`,
-    message: `${name} cannot go back from Kubernetes ${found} to ${release?.kubernetes} in place, because an older minor release may not understand the data of a newer one.`,
-    next: person(
+    found: `${found} -> ${release.kubernetes}`,
+    message: `${name} cannot go back from Kubernetes ${found} to ${release.kubernetes} in place, because an older minor release may not understand the data of a newer one.`,
+    next:
       role === 'worker'
-        ? `Keep v1.${now.minor}, or replace the node: ${proxOps(`roll --replace ${name}`)}`
-        : insteadOfDowngrade(release?.talos, found),
-    ),
-  });
-}
-
-/** A new VM gets the same data in etcd. Kubernetes allows the way back only while an API server still has the older release. */
-function olderOnNewVm({ name, release }: Versioned, next: Version, fleet: Fleet, about: About): FindingOrList {
-  const oldest = fleet.oldest(fleet.apiServers);
-  if (!oldest || next.minor >= oldest.minor) return [];
-  return warning('api-server-downgrade', {
-    ...about,
-    message: `${name} goes back from Kubernetes ${oldest.text} to ${release?.kubernetes}, which may not understand what the newer release has written to etcd.`,
-    next: person(insteadOfDowngrade(release?.talos, oldest.text)),
+        ? person(`Keep v1.${now.minor}, or replace the node: ${proxOps(`roll --replace ${name}`)}`)
+        : insteadOfDowngrade(release.talos, found),
   });
 }
 
@@ -218,13 +148,6 @@ function lastOlderApiServer(name: string, { from, to }: MinorUpgrade, fleet: Fle
     message: `Once ${name} runs Kubernetes v1.${to}, the only supported way back to v1.${from} is a rebuild from an earlier snapshot of etcd.`,
     next: person(`Make a backup first: ${packagePath('docs/backup.md')}`),
   });
-}
-
-function insteadOfDowngrade(talos: string | undefined, running: string | undefined): string {
-  return (
-    `To keep the newer release: ${proxOps(`release ${talos} --kubernetes ${running}`)}\n` +
-    `The safe way back needs a snapshot from before the upgrade: ${packagePath('docs/backup.md#rebuild-from-an-etcd-snapshot')}`
-  );
 }
 
 type About = Pick<Finding, 'node' | 'object'>;

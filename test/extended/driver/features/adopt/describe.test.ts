@@ -14,9 +14,8 @@ import { describeMachines } from '../../../../../driver/features/adopt/describe'
 import { Findings } from '../../../../../driver/features/adopt/findings';
 import { pairNodes } from '../../../../../driver/features/adopt/pairing';
 import { stackDocument } from '../../../../../driver/features/adopt/stackDocument';
-import { isSetByProxOps } from '../../../../../driver/plan/machines/configuration';
 import { render } from '../../../../../driver/plan/machines/render';
-import { settingChanges } from '../../../../../driver/plan/machines/settings';
+import { isSetByProxOps, settingChanges } from '@prox-ops/operations/talosForm/valueChanges';
 import { generateFiles } from '../../../../../lab/handmade/cluster';
 import { LabNetwork } from '../../../../../lab/world/network';
 import { ensureTools } from '../../../../../tools/index';

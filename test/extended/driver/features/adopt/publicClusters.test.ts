@@ -15,9 +15,8 @@ import { Findings } from '../../../../../driver/features/adopt/findings';
 import { pairNodes } from '../../../../../driver/features/adopt/pairing';
 import { stackDocument } from '../../../../../driver/features/adopt/stackDocument';
 import { adoptionText } from '../../../../../driver/features/adopt/view';
-import { isSetByProxOps } from '../../../../../driver/plan/machines/configuration';
 import { render } from '../../../../../driver/plan/machines/render';
-import { settingChanges } from '../../../../../driver/plan/machines/settings';
+import { isSetByProxOps, settingChanges } from '@prox-ops/operations/talosForm/valueChanges';
 import { GATEWAY, PUBLIC_CLUSTERS, VIP, type Identity, type PublicCluster } from '../../../../support/public-clusters';
 import { NAME_SERVER, running, useTalosctl } from '../../../../support/running-cluster';
 

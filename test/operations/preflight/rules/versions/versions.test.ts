@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { NodeChange } from '../../../../../operations/src/preflight/request';
+import { apiServerDowngrades } from '../../../../../operations/src/preflight/rules/versions/apiServerDowngrade';
 import { assertBlocks, blockers, budget, cluster, NODES, preflight, change } from '../../../support/preflight';
 import type { World } from '../../../support/world';
 
@@ -50,6 +51,35 @@ describe('preflight: versions', () => {
     assertBlocks(await only('c1', 'control plane', 'v1.38.0'), 'api-server-skew', 'v1.38.0', 'c1 is v1.36.3');
     world.kubernetes.at('/api/v1/nodes/w2').status.nodeInfo.kubeletVersion = 'v1.33.0';
     assertBlocks(await only('c1', 'control plane'), 'kubelet-too-old', 'w2 is v1.33.0');
+  });
+
+  it('blocks new settings that would give an API server an older minor release, unless they keep its release', async () => {
+    for (const name of ['c1', 'c2']) staticPod(name, 'kube-apiserver', 'v1.37.0');
+    const older = { action: 'apply', release: { talos: 'v1.13.0', kubernetes: 'v1.36.3' } } as const;
+    assertBlocks(await preflight(world, [change(world, 'c1', older)]), 'api-server-downgrade', 'v1.37.0 -> v1.36.3');
+    for (const keeps of [{ keepsRelease: true }, { keepsConfiguration: true }] as const)
+      assert.deepEqual(blockers(await preflight(world, [change(world, 'c1', { ...older, ...keeps })])), []);
+  });
+
+  it('lets a rollback take back the only node if it has failed, or was just upgraded', () => {
+    staticPod('c1', 'kube-apiserver', 'v1.36.3');
+    const node = world.kubernetes.at('/api/v1/nodes/c1');
+    node.metadata.labels = { 'node-role.kubernetes.io/control-plane': '' };
+    const state = {
+      nodes: [node],
+      pods: [world.kubernetes.at('/api/v1/namespaces/kube-system/pods/kube-apiserver-c1')],
+    };
+    const changes = [change(world, 'c1', { release: { talos: 'v1.13.0', kubernetes: 'v1.35.2' } })];
+    const severity = (command: 'roll' | 'rollback', lastUpgraded?: string, unfinished?: string[]) =>
+      apiServerDowngrades(
+        { changes, settings: world.inputs('c1').settings, command, lastUpgraded },
+        state,
+        unfinished,
+      )[0]?.severity;
+    assert.deepEqual(
+      [severity('roll', undefined, ['c1']), severity('rollback', 'c1'), severity('rollback'), severity('roll', 'c1')],
+      ['warning', 'warning', 'blocker', 'blocker'],
+    );
   });
 
   it('blocks flags, feature gates and plugins that the new Kubernetes release has removed', async () => {

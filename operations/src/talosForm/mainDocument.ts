@@ -1,5 +1,5 @@
-import { familyOf } from '../../../config/values/ip';
-import { isMapping, mapping, valueAt, withValueAt, type Mapping } from '../../../config/reading/values';
+import { isIPv6 } from 'node:net';
+import { isMapping, mapping, valueAt, withValueAt, type Mapping } from '../runtime/values.js';
 
 export const INTERFACES = ['machine', 'network', 'interfaces'];
 
@@ -46,7 +46,7 @@ export function byHardwareAddress(documents: Mapping[], macs: string[]): Mapping
 }
 
 function route({ destination, network = destination, ...rest }: Mapping): Mapping {
-  return { network: network || (familyOf(String(rest['gateway'])) === 4 ? '0.0.0.0/0' : '::/0'), ...rest };
+  return { network: network || (isIPv6(String(rest['gateway'])) ? '::/0' : '0.0.0.0/0'), ...rest };
 }
 
 function selected(selector: unknown, macs: string[]): string | undefined {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isNewSetting } from '@prox-ops/operations/talosForm/newParts';
-import { isMapping, mapping, valueAt, withValueAt, type Mapping } from '../../../config/reading/values';
-import { INTERFACES, mappingsInList } from './documents';
+import { isNewSetting } from './newParts.js';
+import { isMapping, mapping, valueAt, withValueAt, type Mapping } from '../runtime/values.js';
+import { INTERFACES, mappingsInList } from './mainDocument.js';
 
 /** A value in which two machine configurations differ. It may be a secret. A list is one value. */
 export interface ValueChange {
@@ -132,6 +132,29 @@ export function isSameSetting(left: unknown, right: unknown): boolean {
 /** The entries of a list that none of the others has. */
 export function onlyIn(list: unknown, ...others: unknown[]): unknown[] {
   return [list ?? []].flat().filter((item) => !others.flat().some((other) => isSameSetting(item, other)));
+}
+
+/** How Talos is installed, the node's name and role, how its NICs are selected, and what has no effect. */
+const SET_BY_PROX_OPS =
+  /^(HostnameConfig\b|persist$|machine\.(type|network\.(hostname|interfaces\.[\w:]+\.selector)|install\.(image|disk|diskSelector\..*|wipe))$)/;
+const IMAGE_OF_RELEASE = /^(ghcr\.io\/siderolabs\/kubelet|registry\.k8s\.io\/kube-[a-z-]+):v[\d.]+$/;
+
+/** Whether the next value follows from the release and the node, so that no patch should keep the live one. */
+export function isSetByProxOps({ name, live }: Pick<ValueChange, 'name' | 'live'>): boolean {
+  if (SET_BY_PROX_OPS.test(name)) return true;
+  // A newer contract has a HostnameConfig in its place. A node that lacks it would get it only with a reboot.
+  if (name === 'machine.features.stableHostname') return live !== undefined;
+  return name.endsWith('.image') && (live === undefined || (typeof live === 'string' && IMAGE_OF_RELEASE.test(live)));
+}
+
+/** Whether the live value is gone after the change, and whether an edit of the stack file asks for that. */
+export function lossIn(change: ValueChange): Record<'vanishes' | 'isIntended', boolean> {
+  const { live, next, applied } = change;
+  const isList = Array.isArray(live);
+  return {
+    vanishes: !isSetByProxOps(change) && (isList ? onlyIn(live, next).length > 0 : live !== undefined),
+    isIntended: isList ? onlyIn(live, next, applied).length === 0 : !isSameSetting(applied, next),
+  };
 }
 
 /** One step of a patch. Without a value, it deletes. */

@@ -167,7 +167,8 @@ function startPlugin(host: LanguageHost, request: RunPluginRequest, stack: NodeJ
   const programArgs = isPolicyPack ? [...args, directory] : [directory, ...args];
   const env = Object.fromEntries(request.getEnvList().map(splitAssignment));
   return host.adopt(
-    spawn(process.execPath, [...options.nodeargs, resolveRunner(runner, directory), ...programArgs], {
+    // Pulumi's own host also puts `nodeargs` behind the runner here, where Node does not read them.
+    spawn(process.execPath, [resolveRunner(runner, directory), ...options.nodeargs, ...programArgs], {
       cwd: isPolicyPack ? directory : request.getPwd(),
       env: { ...(request.getEnvList().length === 0 ? process.env : env), ...optionsEnv(options), ...stack },
       stdio: ['ignore', 'pipe', 'pipe'],

@@ -17,7 +17,10 @@ export interface Reference {
 
 /** Each quote may begin a text, so that an apostrophe in a comment hides nothing. */
 const TEXT = /(?=(['"`])((?:(?!\1).){1,300})\1(\s*\+)?)/g;
-const IMPORT = /\b(from|import|(import|require(\.resolve)?)\s*\(\s*(\/\*.*\*\/)?)\s*$/;
+const IMPORT = /\b(from|import|(import(\.meta\.resolve)?|require(\.resolve)?)\s*\(\s*(\/\*.*\*\/)?)\s*$/;
+
+/** How an ES module names its folder. */
+const OWN_FOLDER = /import\.meta\.dirname|(\w+\.)?dirname\((\w+\.)?fileURLToPath\(import\.meta\.url\)\)/g;
 
 /** The characters before a text in which the word that imports it is searched. */
 const BEFORE = 100;
@@ -34,6 +37,7 @@ export function referencesIn(source: string): Reference[] {
 /** Turns the usual ways to name a path next to the source into `'./path'`. */
 function withRelativePaths(source: string): string {
   return source
+    .replaceAll(OWN_FOLDER, '__dirname')
     .replaceAll(/\$\{__dirname\}\//g, './')
     .replaceAll(/__dirname\s*\+\s*(['"`])\//g, '$1./')
     .replaceAll(/__dirname((?:,\s*(?:'[^'\n]*'|"[^"\n]*"))+)/g, (_, list: string) => {

@@ -1,4 +1,5 @@
 import { basename, dirname, join, normalize } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { named } from '@prox-ops/operations/runtime/words';
 import { mapping } from '../../../config/reading/values';
@@ -28,6 +29,10 @@ export function outsideNotes(directory: string, paths: string[]): string[] {
   });
 }
 
+/** `npm init` writes these keys, and a script that only fails. */
+const OF_NPM_INIT = 'name version description main directories scripts keywords author license type'.split(' ');
+const NO_TEST = { test: 'echo "Error: no test specified" && exit 1' };
+
 /**
  * The archive's package.json, with the prox-ops that was just installed to run `restore`.
  * @returns undefined if the folder's package.json has more than npm writes for that.
@@ -35,8 +40,21 @@ export function outsideNotes(directory: string, paths: string[]): string[] {
 export function mergedManifest(own: string, archived: string): string | undefined {
   const [{ dependencies, ...others }, saved] = [parseJsonSettings(own), parseJsonSettings(archived)];
   const installed = mapping(dependencies);
-  if (Object.keys(others).length > 0 || Object.keys(installed).join() !== 'prox-ops') return undefined;
+  const ofNpm = isDeepStrictEqual(others.scripts, NO_TEST) ? OF_NPM_INIT : [];
+  if (Object.keys(others).some((key) => !ofNpm.includes(key))) return undefined;
+  if (Object.keys(installed).join() !== 'prox-ops') return undefined;
   return `${JSON.stringify({ ...saved, dependencies: { ...mapping(saved.dependencies), ...installed } }, null, 2)}\n`;
+}
+
+/** The archive's program needs its own kind of modules, also if the folder's package.json was kept. */
+export function moduleTypeNotes(directory: string, files: ProjectFile[]): string[] {
+  const archived = (name: string): string | undefined => files.find(({ path }) => path === name)?.content.toString();
+  const own = (name: string): string => readProgramFile({ real: join(directory, name) });
+  const typeIn = (text = ''): string => (parseJsonSettings(text).type === 'module' ? 'module' : 'commonjs');
+  const type = typeIn(archived('package.json'));
+  if (archived('Pulumi.yaml') !== own('Pulumi.yaml') || type === typeIn(own('package.json'))) return [];
+  const command = `npm pkg set type=${type} --prefix ${shellWord(directory)}`;
+  return [`The restored program needs "type": "${type}" in package.json. Before the next command, run: ${command}`];
 }
 
 /** How to install the packages that the program and its policy packs need. */

@@ -12,7 +12,7 @@ import { PROJECT_FILES } from '../../stack/programFiles';
 import { scaffold } from '../init/scaffold';
 import { Blocked } from '../../run/exit';
 import { type Archive, entryName, isOutside, type ProjectFile } from './archive';
-import { installNotes, mergedManifest, outsideNotes, placeOutside } from './restoredProgram';
+import { installNotes, mergedManifest, moduleTypeNotes, outsideNotes, placeOutside } from './restoredProgram';
 import { OWN_FOLDER, OWN_PATHS } from '../../../config/run/ownFolder';
 
 export function otherCluster({ manifest }: Archive, found: string, next = 'use an empty folder'): Blocked {
@@ -104,7 +104,11 @@ export function writeProject(
   // The project's own .gitignore may be an existing one that does not know this folder.
   write(join(directory, OWN_FOLDER, '.gitignore'), '*\n');
   const notes = files.flatMap(restore);
-  notes.push(...outsideNotes(directory, outside), ...installNotes(directory, files));
+  notes.push(
+    ...outsideNotes(directory, outside),
+    ...moduleTypeNotes(directory, files),
+    ...installNotes(directory, files),
+  );
   const scaffolded = PROJECT_FILES.map((name) => join(directory, name));
   created.push(...scaffolded.filter((path) => !existsSync(path)));
   scaffold(directory);

@@ -109,6 +109,26 @@ describe('the program in a backup', () => {
     });
   });
 
+  it('has what an ES module imports and reads, and an edit of an import stops a run', async () => {
+    const paths = [
+      "join(import.meta.dirname, '..', 'text', 'a.txt')",
+      '`${import.meta.dirname}/b.txt`',
+      "path.dirname(fileURLToPath(import.meta.url)) + '/c.txt'",
+      "new URL('d.txt', import.meta.url)",
+      "import.meta.resolve('#worker')",
+    ];
+    await saves({
+      'package.json': '{ "type": "module", "imports": { "#worker": "./src/worker.ts" } }',
+      'index.ts': "import './src/a.ts'; import zones from './src/zones.json' with { type: 'json' };",
+      'src/a.ts': paths.map((path) => `read(${path});`).join('\n'),
+      ...{ 'src/zones.json': '{}', 'src/worker.ts': '', 'text/a.txt': '' },
+      ...{ 'src/b.txt': '', 'src/c.txt': '', 'src/d.txt': '' },
+    });
+    const before = digest();
+    write({ 'src/a.ts': '' });
+    assert.notEqual(digest(), before);
+  });
+
   it('has the policy packs with what they import, and an edit of one stops a run', async () => {
     describeCluster(projectIn('old'), '  prox-ops:policyPacks: [rules, ../team, node_modules/theirs]\n');
     const pack = (folder: string) => ({ [`${folder}/PulumiPolicy.yaml`]: 'runtime: nodejs' });
@@ -214,6 +234,21 @@ describe('the program in a backup', () => {
       (await restored()).notes.join('\n'),
       /^package.json: kept.*\n.*npm install --prefix \S+ 'left@\^1.0.0'$/,
     );
+  });
+
+  it('stays an ES module in a folder in which npm init has run', async () => {
+    write({ 'package.json': '{ "type": "module" }' });
+    const scripts = { test: 'echo "Error: no test specified" && exit 1' };
+    const ofNpm = { name: 'new', main: 'index.js', scripts, type: 'commonjs', dependencies: { 'prox-ops': 'new' } };
+    write({ 'package.json': JSON.stringify(ofNpm) }, 'new');
+    assert.deepEqual((await restored()).notes, []);
+    assert.equal(JSON.parse(readFileSync(at('package.json', 'new'), 'utf8')).type, 'module');
+  });
+
+  it("names the type that it needs in the user's package.json", async () => {
+    write({ 'package.json': '{ "type": "module" }' });
+    write({ 'package.json': '{ "name": "mine" }' }, 'new');
+    assert.match((await restored()).notes.join('\n'), /run: npm pkg set type=module --prefix \S+cluster$/);
   });
 
   it('stops a run when its imported JSON changes, but not when a file changes that it writes', () => {

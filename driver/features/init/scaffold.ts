@@ -1,5 +1,6 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { appendLines, replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
 import { modulesWith, root } from '../../../tools/locations';
@@ -15,7 +16,14 @@ main: index.ts
 runtime:
   name: nodejs
   options:
-    # Compiles index.ts without checking its types in every update.
+`;
+
+const RUN_BY_NODE = `    # Node runs TypeScript by itself, so Pulumi needs no compiler.
+    typescript: false
+`;
+
+/** Node only removes types. It does not turn `import` into `require`. */
+const COMPILED_BY_PULUMI = `    # Compiles index.ts to CommonJS, without checking its types in every update.
     nodeargs: --require prox-ops/register
 `;
 
@@ -28,22 +36,24 @@ const cluster = new Cluster();
 export const { kubeconfig, talosconfig, facts: clusterFacts } = cluster;
 `;
 
-/** Pulumi reads it, too. Without TypeScript in the project it uses its own 3.8, which must know each value. */
+/** Only for the editor and `tsc`. The last three options make them refuse what Node cannot run. */
 const TSCONFIG = `{
   "compilerOptions": {
     "strict": true,
     "noEmit": true,
-    "target": "es2020",
-    "module": "commonjs",
-    "moduleResolution": "node",
-    "esModuleInterop": true,
-    "skipLibCheck": true
+    "target": "esnext",
+    "types": ["node"],
+    "skipLibCheck": true,
+    "allowImportingTsExtensions": true,
+    "module": "nodenext",
+    "erasableSyntaxOnly": true,
+    "verbatimModuleSyntax": true
   }
 }
 `;
 
-/** A dependency would need another `npm install`, and `npm ci` would fail until then. */
-const SCRIPTS = { typecheck: 'npm exec --yes --package=typescript@5.9.3 -- tsc' };
+/** No dependency: npm refuses TypeScript 7 next to Pulumi's SDK, and `npm ci` would fail until the next `npm install`. */
+const SCRIPTS = { typecheck: 'npm exec --yes --package=typescript@7 -- tsc' };
 
 /** After the two folders come the manual's names for credentials. */
 const IGNORED = ['node_modules/', '.prox-ops/', '/*token', '/*secrets.yaml', '/kubeconfig*', '/talosconfig*'];
@@ -65,11 +75,8 @@ export function projectDirectory(start: string): string {
   const program = join(directory, 'index.ts');
   if (existsSync(program) && !/['"]prox-ops['"]/.test(readFileSync(program, 'utf8')))
     throw refused(program, 'is another program, which does not import prox-ops. Use an empty folder');
-  if (manifestIn(directory).type === 'module')
-    throw refused(
-      join(directory, 'package.json'),
-      'has "type": "module", but the program must be CommonJS. Remove that line',
-    );
+  // Throws if the file is invalid, before the user has answered any question.
+  manifestIn(directory);
   return directory;
 }
 
@@ -78,15 +85,31 @@ export function scaffold(directory: string): string[] {
   if (existsSync(join(directory, 'Pulumi.yaml'))) return [];
   ignoreCredentials(join(directory, '.gitignore'));
   const manifest = manifestIn(directory);
+  const isModule = manifest.type === 'module' || !hasCode(directory);
+  const settings = isModule && { type: 'module', scripts: { ...SCRIPTS, ...manifest.scripts } };
   const files = {
-    'package.json': `${JSON.stringify({ private: true, ...manifest, scripts: { ...SCRIPTS, ...manifest.scripts } }, null, 2)}\n`,
+    'package.json': `${JSON.stringify({ private: true, ...manifest, ...settings }, null, 2)}\n`,
     ...(!existsSync(join(directory, 'index.ts')) && { 'index.ts': PROGRAM }),
-    ...(!existsSync(join(directory, 'tsconfig.json')) && { 'tsconfig.json': TSCONFIG }),
+    ...(isModule && !existsSync(join(directory, 'tsconfig.json')) && { 'tsconfig.json': TSCONFIG }),
     // Last, because its existence means that the project is complete.
-    'Pulumi.yaml': PULUMI_YAML,
+    'Pulumi.yaml': PULUMI_YAML + (isModule ? RUN_BY_NODE : COMPILED_BY_PULUMI),
   };
   for (const [name, text] of Object.entries(files)) replaceFile(join(directory, name), text);
   return ['.gitignore', ...Object.keys(files)];
+}
+
+/** Whether another `type` in package.json could break a file. That key itself says nothing, because `npm init` writes it. */
+function hasCode(directory: string): boolean {
+  return ['index.ts', 'tsconfig.json'].some((name) => existsSync(join(directory, name))) || hasJavaScript(directory);
+}
+
+/** A folder with its own package.json does not count. */
+function hasJavaScript(folder: string): boolean {
+  return (orUndefined(() => readdirSync(folder, { withFileTypes: true })) ?? []).some((entry) => {
+    const path = join(folder, entry.name);
+    if (!entry.isDirectory()) return entry.name.endsWith('.js');
+    return !/^(\.|node_modules$)/.test(entry.name) && !existsSync(join(path, 'package.json')) && hasJavaScript(path);
+  });
 }
 
 /** `init` does not edit the program of an existing project. @returns what the user must add; undefined if nothing. */

@@ -48,16 +48,16 @@ describe("prox-ops in the owner's project", function () {
       const cluster = new (require('prox-ops').Cluster)();
       process.on('exit', () => console.log(names.join(' ')));`;
 
-    it('passes the test of the manual, which then ends without --exit', () => {
+    it('passes the test of the manual in a project from init, and then ends', () => {
       link('@pulumi/pulumi');
+      scaffold(folder.path);
       for (const name of ['members.ts', 'members.test.ts']) copyExample(name);
       write('Pulumi.home.yaml', /```yaml\n([^]*?)```/.exec(readPage('../README.md'))![1]!);
       write('Pulumi.other.yaml', 'config: {}');
-      const mocha = [join(MODULES, 'mocha/bin/mocha.js'), '--require', require.resolve('tsx/cjs')];
-      const { status, text } = node(...mocha, 'members.test.ts');
+      const { status, text } = node('--test');
       assert.equal(status, 0, text);
-      assert.match(text, /1 passing/);
-      assert.doesNotMatch(text, /leak/);
+      assert.match(text, /pass 1$/m);
+      assert.doesNotMatch(text, /leak|Warning/);
     });
 
     it("needs no key for the only stack file, also with the project's own copy of the SDK", () => {
@@ -102,16 +102,11 @@ describe("prox-ops in the owner's project", function () {
   });
 
   describe('with the compiler', () => {
-    const COMPILERS = {
-      3: join(MODULES, '@pulumi/pulumi/vendor/typescript@3.8.3/typescript.js'),
-      5: join(MODULES, 'typescript'),
-    };
-
     /** The errors in the files of the project and of prox-ops, and the packages that they have made the compiler read. */
-    function check(version: keyof typeof COMPILERS, options: object): { errors: string[]; files: string[] } {
+    function check(options: object): { errors: string[]; files: string[] } {
       const { status, text } = node(
         '-e',
-        `const ts = require(${JSON.stringify(COMPILERS[version])});
+        `const ts = require(${JSON.stringify(join(MODULES, 'typescript'))});
         const config = ts.parseJsonConfigFileContent(${JSON.stringify(options)}, ts.sys, '.');
         const program = ts.createProgram(config.fileNames, { ...config.options, types: [] });
         const ours = program.getSourceFiles().filter(({ fileName }) => !fileName.includes('node_modules/'));
@@ -124,13 +119,19 @@ describe("prox-ops in the owner's project", function () {
       return JSON.parse(text);
     }
 
-    const OLD = { strict: true, target: 'es2016', module: 'commonjs', moduleResolution: 'node' };
+    const OLD = {
+      strict: true,
+      target: 'es2016',
+      module: 'commonjs',
+      moduleResolution: 'node',
+      ignoreDeprecations: '6.0',
+    };
     const NEW = { strict: true, target: 'es2020', module: 'nodenext', moduleResolution: 'nodenext' };
 
     for (const [name, compilerOptions] of Object.entries({ old: OLD, new: NEW }))
       it(`has plain types, which pass the settings of Pulumi's ${name} template`, () => {
         write('index.ts', "export * from 'prox-ops';\nexport * from 'prox-ops/driver';");
-        const { errors, files } = check(5, { compilerOptions, files: ['index.ts'] });
+        const { errors, files } = check({ compilerOptions, files: ['index.ts'] });
         assert.deepEqual(errors, []);
         assert.deepEqual(
           files.filter((file) => /\/(zod|operations\/dist|@kubernetes)\//.test(file)),
@@ -141,36 +142,43 @@ describe("prox-ops in the owner's project", function () {
           assert.doesNotMatch(readFileSync(file, 'utf8'), /[:/] any\b/, file);
       });
 
-    for (const version of [3, 5] as const)
-      it(`finds a typo in a project from init, and nothing else, with TypeScript ${version}`, () => {
+    for (const [version, name] of Object.entries({ 6: 'typescript', 7: 'typescript-native' }))
+      it(`finds a typo and what Node cannot run in a project from init, and nothing else, with TypeScript ${version}`, () => {
+        link('@pulumi/pulumi');
         scaffold(folder.path);
+        for (const file of readdirSync(join(REPOSITORY, 'docs/examples'))) if (file.endsWith('.ts')) copyExample(file);
         write('typo.ts', "import { Cluster } from 'prox-ops';\nexport const typo = new Cluster().node('a').adress;");
-        const { errors } = check(version, JSON.parse(readFileSync(at('tsconfig.json'), 'utf8')));
-        assert.equal(errors.length, 1, errors.join('\n'));
-        assert.match(errors[0]!, /typo\.ts: Property 'adress' does not exist/);
+        write('unfit.ts', "import './typo';\nimport { ClusterNode } from 'prox-ops';\nenum Role {}");
+        const { text } = node(join(MODULES, name, 'bin/tsc'));
+        assert.deepEqual(
+          text.match(/^\S+(?=: error)/gm),
+          ['typo.ts(2,45)', 'unfit.ts(1,8)', 'unfit.ts(2,10)', 'unfit.ts(3,6)'],
+          text,
+        );
       });
   });
 
-  describe('with prox-ops/register', () => {
-    const preloaded = (code: string) => node('--max-old-space-size=200', '--require', 'prox-ops/register', '-e', code);
-
-    it("lets Pulumi print an error that has passed through the SDK's source maps", () => {
-      link('@pulumi/pulumi');
-      const { status, text } = preloaded(`
-        const error = new Error('no such port', { cause: new Error('the cause') });
-        error.stack += '\\n    at apply (/home/node_modules/@pulumi/output.ts:1:1)';
-        console.log(require('@pulumi/pulumi/cmd/run/error').defaultErrorMessage(error));`);
-      assert.equal(status, 0, text.slice(0, 500));
-      assert.match(text, /no such port[^]*the cause/);
+  it('runs a script of a project from init without a warning, with each export as a named import', () => {
+    scaffold(folder.path);
+    const imports = ['prox-ops', 'prox-ops/driver'].map((name) => {
+      const names = node('-p', `Object.keys(require('${name}')).join()`).text.trim();
+      return `import { ${names} } from '${name}';`;
     });
+    write(
+      'roll.ts',
+      `${imports.join('')}\nconst names: string[] = [Cluster.name, ClusterStack.name];\nconsole.log(...await names);`,
+    );
+    assert.deepEqual(node('roll.ts'), { status: 0, text: 'Cluster ClusterStack\n' });
+  });
 
-    it('leaves all other uses of util.inspect as they are', () => {
-      const code = `
-        const { inspect } = require('util');
-        inspect.defaultOptions.depth = 0;
-        const custom = { [inspect.custom]: () => 'custom' };
-        console.log(inspect(1, { colors: true }), inspect({ a: { b: 1 } }), inspect(custom), inspect([[1]], false, 1, true));`;
-      assert.deepEqual(preloaded(code), node('-e', code));
-    });
+  it("lets Pulumi print an error that has passed through the SDK's source maps", () => {
+    link('@pulumi/pulumi');
+    const code = `
+      const error = new Error('no such port', { cause: new Error('the cause') });
+      error.stack += '\\n    at apply (/home/node_modules/@pulumi/output.ts:1:1)';
+      console.log(require('@pulumi/pulumi/cmd/run/error').defaultErrorMessage(error));`;
+    const { status, text } = node('--max-old-space-size=200', '-e', code);
+    assert.equal(status, 0, text.slice(0, 500));
+    assert.match(text, /no such port[^]*the cause/);
   });
 });

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { parse } from 'yaml';
 import { addCiliumValues, projectDirectory, scaffold } from '../../../../driver/features/init/scaffold';
 import { REPOSITORY } from '../../../support/stack-files';
 import { temporaryFolder } from '../../../tools/fakes';
@@ -22,7 +24,6 @@ describe('a new project', () => {
 
   for (const [name, text, message] of [
     ['index.ts', 'console.log(1)', /index\.ts is another program/],
-    ['package.json', '{"type":"module"}', /must be CommonJS/],
     ['package.json', '{', /package\.json is not valid JSON/],
   ] as const)
     it(`is refused with ${text} in ${name}`, () => {
@@ -42,6 +43,31 @@ describe('a new project', () => {
     assert.equal(read('tsconfig.json'), '{}');
     assert.equal(read('index.ts'), `import 'prox-ops';`);
   });
+
+  const kind = () => [JSON.parse(read('package.json')).type, parse(read('Pulumi.yaml')).runtime.options];
+
+  for (const [type, name] of [
+    [undefined, 'roll.ts'],
+    ['commonjs', 'node_modules/x/index.js'],
+    ['commonjs', 'pack/index.js'],
+    ['module', 'eslint.config.js'],
+    ['module', 'index.ts'],
+  ] as const)
+    it(`has ES modules that Node runs, in a folder with the type ${type} and with ${name}`, () => {
+      write('package.json', JSON.stringify({ type }));
+      for (const other of ['node_modules/prox-ops', 'pack']) write(`${other}/package.json`, '{}');
+      write(name, `import 'prox-ops';`);
+      scaffold(projectDirectory(folder.path));
+      assert.deepEqual(kind(), ['module', { typescript: false }]);
+    });
+
+  for (const name of ['index.ts', 'tsconfig.json', 'scripts/dns/update.js'])
+    it(`stays CommonJS if the folder has ${name}, which may rely on that`, () => {
+      write('package.json', '{"type":"commonjs"}');
+      write(name, '{}');
+      scaffold(folder.path);
+      assert.deepEqual(kind(), ['commonjs', { nodeargs: '--require prox-ops/register' }]);
+    });
 
   it('is refused with a Pulumi SDK that has no hooks, also if it exists already', () => {
     write('Pulumi.yaml', 'name: mine');
@@ -67,9 +93,10 @@ describe('a new project', () => {
     write('git/package.json', '{"dependencies":{"prox-ops":"0.3.0"}}');
     write('git/Pulumi.home.yaml', 'config: {}');
     scaffold(join(folder.path, 'git'));
-    const args = ['git', 'run', 'node', '-p', 'require.resolve("prox-ops")'];
+    write('git/where.ts', `import '@pulumi/pulumi/version.js'; console.log(import.meta.resolve('prox-ops'));`);
+    const args = ['git', 'run', 'node', 'where.ts'];
     const found = execFileSync(join(REPOSITORY, 'driver/bin/prox-ops-project'), args, { cwd: folder.path });
-    assert.equal(String(found).trim(), join(REPOSITORY, 'build/components/index.js'));
+    assert.equal(fileURLToPath(String(found).trim()), join(REPOSITORY, 'build/components/index.js'));
     for (const name of ['Pulumi.yaml', 'index.ts']) assert.equal(read(`run/${name}`), read(`git/${name}`));
   });
 });

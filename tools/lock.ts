@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MessageChannel, Worker } from 'node:worker_threads';
@@ -36,6 +36,7 @@ let thread: Worker | undefined;
 export async function acquireLock(file: string, onBusy: () => unknown): Promise<() => Promise<void>> {
   thread ??= new Worker(THREAD, { eval: true, workerData: require.resolve('proper-lockfile'), execArgv: [], env: {} });
   thread.unref();
+  const expire = futureLockExpiry(`${file}.lock`);
   // The library's own retries would also wait on a full disk.
   for (;;) {
     const { port1: own, port2: port } = new MessageChannel();
@@ -48,10 +49,25 @@ export async function acquireLock(file: string, onBusy: () => unknown): Promise<
         await once(own, 'close');
       };
     if (failure.code !== 'ELOCKED') throw Object.assign(new Error(failure.message), failure);
+    await expire();
     await onBusy();
     // Two waiters that find an abandoned lock at the same moment could both take it.
     await sleep(RETRY_AFTER * (0.5 + Math.random()));
   }
+}
+
+/**
+ * The library compares the date of a lock with the clock, so one from the future would stay until then. Its holder renews that
+ * date each second. @returns a function for each wait, which backdates a lock that no one has renewed.
+ */
+function futureLockExpiry(lock: string): () => Promise<void> {
+  let seen = { date: NaN, at: 0 };
+  return async () => {
+    const date = (await stat(lock).catch(() => undefined))?.mtimeMs ?? NaN;
+    if (date !== seen.date) seen = { date, at: performance.now() };
+    else if (date > Date.now() && performance.now() - seen.at > STALE_AFTER)
+      await utimes(lock, 0, 0).catch(() => undefined);
+  };
 }
 
 /** Runs `work` under the lock of a path in the cache. @param onWait is called once for each process that holds it meanwhile. */

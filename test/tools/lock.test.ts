@@ -35,6 +35,14 @@ describe('lock', () => {
     assert.deepEqual(readdirSync(folder.path), []);
   });
 
+  it('is taken over when it is dated in the future, and no one renews it', async function () {
+    this.timeout(120_000);
+    const nextYear = Date.now() / 1000 + 365 * 86_400;
+    mkdirSync(`${path()}.lock`);
+    utimesSync(`${path()}.lock`, nextYear, nextYear);
+    assert.equal(await withLock(path(), {}, () => Promise.resolve('done')), 'done');
+  });
+
   it('reports the process that holds it once, and waits until it is released', async () => {
     const waitedFor: number[] = [];
     const { waiting } = await withLock(path(), {}, async () => {

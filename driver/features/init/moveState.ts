@@ -4,6 +4,8 @@ import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { OWN_FOLDER } from '@prox-ops/operations/runtime/files/privateFolder';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { noteProject } from '../../engine/project/copies';
+import { lockOwnerState } from '../../engine/locks/owner';
+import { runEvents, runIds } from '../../run/eventLog';
 import { Blocked } from '../../run/exit';
 import type { Dialog } from './dialog';
 import { askPlace, makePrivateFolder, PRIVATE_PARTS } from './privateFolder';
@@ -19,6 +21,7 @@ export async function moveState(directory: string, dialog: Dialog): Promise<void
   const own = join(directory, OWN_FOLDER);
   const stacks = join(own, 'stacks');
   const place = await askPlace(directory, dialog);
+  await refuseActiveRun(directory);
   refuseUnfinishedWork(own);
   const states = namesIn(stacks).filter((name) => existsSync(join(stacks, name, 'state')));
   const folder = makePrivateFolder(directory, states, place);
@@ -36,12 +39,29 @@ export async function moveState(directory: string, dialog: Dialog): Promise<void
   if (existsSync(stacks)) {
     for (const parent of [own, folder]) remove(join(parent, IN_TRANSIT));
     copy('stacks', IN_TRANSIT);
+    await refuseActiveRun(directory);
     refuseUnfinishedWork(own);
     renameSync(join(folder, IN_TRANSIT), join(folder, 'stacks'));
     renameSync(stacks, join(own, IN_TRANSIT));
   }
   for (const name of [IN_TRANSIT, ...others]) remove(join(own, name));
   for (const stackName of states) noteProject({ directory, stackName });
+}
+
+/** A run holds no lock while it drains or upgrades a node, and would then write to the old place. */
+async function refuseActiveRun(directory: string): Promise<void> {
+  for (const id of await runIds(directory)) {
+    // A log that this release cannot read must not keep the keys in the project for ever.
+    const events = await runEvents(directory, id).catch(() => []);
+    const opened = events.flatMap((event) => (event.type === 'run.opened' ? [event] : [])).at(0);
+    if (!opened || events.some(({ type }) => type === 'run.finished')) continue;
+    const { host, pid } = opened.actor;
+    if (['at work', 'orphaned'].includes(lockOwnerState({ host, pid, since: new Date(opened.at) })))
+      throw new Blocked(
+        `The state was not moved, because ${opened.command} is still running on stack ${opened.stack} (pid ${pid}). ` +
+          'Run the same command again when it has ended.',
+      );
+  }
 }
 
 function refuseUnfinishedWork(own: string): void {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ID_FILE, privateFolder, snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';
@@ -13,6 +13,8 @@ import { moveState } from '../../../../driver/features/init/moveState';
 import { choosePlace } from '../../../../driver/features/init/privateFolder';
 import { saveStack } from '../../../../driver/features/init/save';
 import { scaffold } from '../../../../driver/features/init/scaffold';
+import { actor } from '../../../../driver/run/actor';
+import { RunLog } from '../../../../driver/run/runLog';
 import { restoredEnvironment } from '../../../tools/fakes';
 import { emptyProject } from '../backup/sample';
 
@@ -195,6 +197,23 @@ describe('the private folder of a project', () => {
         rmSync(own(path));
       }
       assert.equal(existsSync(at('state')), false);
+    });
+
+    it('does not move while a run holds no lock, as during an upgrade in place, but after that run was killed', async () => {
+      const opened = {
+        type: 'run.opened',
+        command: 'roll',
+        stack: 'home',
+        arguments: [] as string[],
+        options: {},
+      } as const;
+      const log = new RunLog(at('home'), '2');
+      log.emit({ ...opened, actor: actor() });
+      await assert.rejects(moveState(at('home'), NO_TERMINAL), /was not moved, because roll is still running/);
+      rmSync(log.file);
+      new RunLog(at('home'), '3').emit({ ...opened, actor: { ...actor(), pid: spawnSync('true').pid } });
+      await moveState(at('home'), NO_TERMINAL);
+      assert.equal(existsSync(own('stacks')), false);
     });
 
     it('never overwrites the state that another copy has moved', async () => {

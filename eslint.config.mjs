@@ -179,6 +179,8 @@ const WRITE_DIRECTLY = [
   'driver/{stack/keepLayout,features/backup/store,features/secrets/copy}.ts',
   // It copies a folder under another name, and then renames it.
   'driver/features/init/moveState.ts',
+  // One checks its drafts and needs no space for them, and no one reads the file of the other.
+  'config/run/state/{lastWhole,reserve}.ts',
   // Temporary files and pipes.
   'operations/src/{clients/secretFile,clients/secretPipes,runtime/processes/runFolder,runtime/processes/stopNote}.ts',
   'driver/{engine/locks/probe,engine/project/project,engine/state/stateFile,features/adopt/scratch}.ts',
@@ -261,6 +263,7 @@ export default tseslint.config(
       ],
       '@typescript-eslint/restrict-template-expressions': ['error', { allowNumber: true, allowBoolean: true }],
       '@typescript-eslint/switch-exhaustiveness-check': ['error', { considerDefaultExhaustiveForUnions: true }],
+      '@typescript-eslint/no-unused-vars': ['error', { ignoreUsingDeclarations: true }],
       eqeqeq: 'error',
       'max-lines': ['error', { max: 400, skipBlankLines: true, skipComments: true }],
     },

@@ -1,17 +1,18 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import * as pulumi from '@pulumi/pulumi';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { readSavedText } from './reading/textFile';
 import { mapping } from './reading/values';
 import { yamlValue } from './reading/yaml';
-import { savedAccess } from './run/savedAccess';
+import { savedAccess, savedTokenRemedy } from './run/savedAccess';
 import { STACK_KEYS, type StackConfig } from './schema';
 import { pastedToken, PROXMOX_TOKEN } from './values/secretKeys';
 import { forThisRun, inRun } from './run/overrides';
 import { ConfigError, Problem } from './problem';
 import { validate } from './validate';
 import { hasProxmox } from './nodes/metal';
+import { isLost } from '@prox-ops/operations/runtime/files/fileProblems';
 
 export interface LoadedStackFile {
   config: StackConfig;
@@ -111,7 +112,11 @@ function proxmoxToken(source: pulumi.Config): pulumi.Output<string> {
           'this secret, or PROXMOX_VE_API_TOKEN in the environment',
           'neither',
           'There is no API token for Proxmox. ' +
-            `Set PROXMOX_VE_API_TOKEN, or store the token: ${proxOps('secrets set proxmoxToken')}`,
+            savedTokenRemedy(
+              pulumi.getRootDirectory(),
+              pulumi.getStack(),
+              `Set PROXMOX_VE_API_TOKEN, or store the token: ${proxOps('secrets set proxmoxToken')}`,
+            ),
         )
       : new Problem(['proxmoxToken'], 'USER@REALM!ID=SECRET in PROXMOX_VE_API_TOKEN', 'another form');
   throw new ConfigError([problem]);
@@ -119,5 +124,5 @@ function proxmoxToken(source: pulumi.Config): pulumi.Output<string> {
 
 function savedToken(): string {
   const { token } = savedAccess(pulumi.getRootDirectory(), pulumi.getStack());
-  return existsSync(token) ? readSavedText(token, 'an API token').trim() : '';
+  return isLost(token) ? '' : readSavedText(token, 'an API token').trim();
 }

@@ -1,4 +1,6 @@
-import { join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { isLost } from '@prox-ops/operations/runtime/files/fileProblems';
 import { privateFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 
 /** What `prox-ops init` saves for a stack, so that you do not have to set variables. */
@@ -29,4 +31,11 @@ export function savedAccess(directory: string, stackName: string): SavedAccess {
     token: join(folder, 'proxmox-token'),
     lastProject: join(folder, 'project'),
   };
+}
+
+/** How to supply a missing token. @param otherwise a sentence with the other ways. */
+export function savedTokenRemedy(directory: string, stackName: string, otherwise: string): string {
+  const { token } = savedAccess(directory, stackName);
+  if (!existsSync(dirname(token)) || !isLost(token)) return otherwise;
+  return `The file ${token} is missing or empty. Write a token into it, as USER@REALM!ID=SECRET, or set PROXMOX_VE_API_TOKEN.`;
 }

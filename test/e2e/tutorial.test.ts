@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { folderBelow, readProjectId } from '@prox-ops/operations/runtime/files/privateFolder';
 import { homeInventory } from '../../lab/inventory/home';
@@ -158,7 +158,11 @@ describe('what a new user reads at a terminal of 80 columns', () => {
     await type(`kubectl wait node/${WORKER} --for=condition=Ready=Unknown --timeout=3m`);
     await type('npx prox-ops status');
     const saved = folderBelow(stateHome(), readProjectId(folder)!.id);
-    writeFileSync(join(saved, 'stacks/home/state/.pulumi/stacks/prox-ops/home.json'), '{"version":');
+    const states = join(saved, 'stacks/home/state/.pulumi');
+    // Otherwise a whole copy takes its place.
+    for (const copy of ['history', 'prox-ops/prox-ops/home/recovery', 'stacks/prox-ops/home.json.bak'])
+      rmSync(join(states, copy), { recursive: true, force: true });
+    writeFileSync(join(states, 'stacks/prox-ops/home.json'), '{"version":');
     await type('npx prox-ops up', 2);
   });
 });

@@ -21,6 +21,7 @@ import { clusterPorts } from './ports';
 import { hasProxmox } from '../../../config/nodes/metal';
 import { stackConfig } from '../../stack/stackFile';
 import { snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';
+import { savedTokenRemedy } from '../../../config/run/savedAccess';
 
 /** The Proxmox API token: from the stack's secrets, or from the variable that the provider reads. A cluster without VMs needs none. */
 export async function proxmoxToken(stack: ReadableStack): Promise<string> {
@@ -29,7 +30,12 @@ export async function proxmoxToken(stack: ReadableStack): Promise<string> {
   if (token === '' && !(await stackConfig(stack).then(hasProxmox, () => true))) return '';
   if (token === '')
     throw new CommandError(
-      'There is no API token for Proxmox. Set the secret prox-ops:proxmoxToken or PROXMOX_VE_API_TOKEN.',
+      'There is no API token for Proxmox. ' +
+        savedTokenRemedy(
+          stack.workspace.workDir,
+          stack.name,
+          'Set the secret prox-ops:proxmoxToken or PROXMOX_VE_API_TOKEN.',
+        ),
     );
   secrets.addToken(token);
   if (PROXMOX_TOKEN.test(token)) return token;

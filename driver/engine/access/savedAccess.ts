@@ -14,6 +14,7 @@ import { readStackText } from '../../stack/stackText';
 import { namedBackend, projectBackend, withoutPassword } from '../project/backend';
 import { ORGANIZATION } from '../project/stackName';
 import { OWN_PATHS } from '../../../config/run/ownFolder';
+import { isLost } from '@prox-ops/operations/runtime/files/fileProblems';
 
 export { savedAccess };
 
@@ -37,7 +38,7 @@ export function useSavedAccess(directory: string, stackName: string, environment
   if (!existsSync(state) && existsSync(backend)) useSavedBackend(backend, directory, environment);
   else if (!wasMoved) environment.PULUMI_BACKEND_URL ??= pathToFileURL(state).href;
   environment.PULUMI_CONFIG_PASSPHRASE_FILE ??= passphrase;
-  if (existsSync(token)) environment.PROXMOX_VE_API_TOKEN ??= pastedToken(readSavedFile(token, 'an API token').trim());
+  if (!isLost(token)) environment.PROXMOX_VE_API_TOKEN ??= pastedToken(readSavedFile(token, 'an API token').trim());
 }
 
 interface SavedBackend {

@@ -16,6 +16,8 @@ export interface BackendFiles {
   /** Replaces the whole file at once: no reader sees a part of it. */
   write(path: string, content: string | Buffer): Promise<void>;
   remove(path: string): Promise<void>;
+  /** The whole path or address, for a message. */
+  placeOf(path: string): string;
 }
 
 export function filesAt(location: StateLocation): BackendFiles {
@@ -48,6 +50,10 @@ class LocalFiles implements BackendFiles {
 
   async remove(path: string): Promise<void> {
     await rm(join(this.root, path), { force: true });
+  }
+
+  placeOf(path: string): string {
+    return join(this.root, path);
   }
 }
 

@@ -1,6 +1,5 @@
-import { homedir } from 'node:os';
-import { resolve } from 'node:path';
 import { unescape } from 'node:querystring';
+import { backendFolder } from '../../../config/run/state/folder';
 
 /** Where a backend keeps the state, and the Pulumi CLI its locks. */
 export type StateLocation =
@@ -25,10 +24,8 @@ export type StateLocation =
  * @returns undefined for a backend that is neither files nor S3.
  */
 export function stateLocation(url: string, cwd: string): StateLocation | undefined {
-  if (url.startsWith('file://')) {
-    const [path = ''] = url.slice('file://'.length).split('?');
-    return { kind: 'file', directory: resolve(cwd, unescape(path).replace(/^~(?=\/|$)/, homedir())) };
-  }
+  const directory = backendFolder(url, cwd);
+  if (directory !== undefined) return { kind: 'file', directory };
   if (url.startsWith('s3://')) return bucketOf(new URL(url));
   return undefined;
 }

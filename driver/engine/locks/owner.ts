@@ -1,5 +1,5 @@
-import { lookAtProcess, type RunningProcess } from '@prox-ops/operations/runtime/processes/processTable';
-import { readFileSync, readlinkSync } from 'node:fs';
+import { lookAtProcess, startTime } from '@prox-ops/operations/runtime/processes/processTable';
+import { readlinkSync } from 'node:fs';
 import { hostname, release } from 'node:os';
 import type { StackLock } from './store';
 
@@ -11,8 +11,6 @@ import type { StackLock } from './store';
  */
 export type LockOwnerState = 'at work' | 'orphaned' | 'gone' | 'elsewhere';
 
-/** Clock ticks a second in /proc. Linux shows this value to every program. */
-const TICKS = 100;
 /**
  * In milliseconds. A process that began later than this after the lock was written is another one that got the same
  * pid.
@@ -60,13 +58,4 @@ export function lockAgeText(ms: number): string {
 function pidNamespace(): string {
   const whole = process.platform !== 'linux' || release().toLowerCase().includes('microsoft');
   return whole ? MACHINE : readlinkSync('/proc/self/ns/pid');
-}
-
-/** Milliseconds since the epoch. NaN when it cannot be read. */
-function startTime({ start }: RunningProcess): number {
-  return process.platform === 'linux' ? bootTime() + (Number(start) / TICKS) * 1000 : Date.parse(start);
-}
-
-function bootTime(): number {
-  return Number(/^btime (\d+)$/m.exec(readFileSync('/proc/stat', 'utf8'))?.[1] ?? 0) * 1000;
 }

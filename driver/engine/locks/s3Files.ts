@@ -41,6 +41,10 @@ export class S3Files {
     });
   }
 
+  placeOf(path: string): string {
+    return `s3://${this.location.bucket}/${this.location.prefix}${path}`;
+  }
+
   /** @throws NoSuchKey. */
   async *readStream(path: string): AsyncGenerator<Uint8Array> {
     const { Body } = await this.ask((client, s3) => client.send(new s3.GetObjectCommand(this.object(path))));

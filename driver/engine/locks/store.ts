@@ -4,6 +4,7 @@ import { userName } from '@prox-ops/operations/runtime/processes/processes';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
+import { StateFolder } from '../../../config/run/state/folder';
 import { CommandError } from '../../run/exit';
 import { filesAt, type BackendFiles } from './files';
 import { stateLocation } from './location';
@@ -36,7 +37,8 @@ async function openStore(stack: Stack): Promise<StackLocks | undefined> {
   const location = stateLocation(url ?? '', stack.workspace.workDir);
   if (!location) return undefined;
   const { name: project } = await stack.workspace.projectSettings();
-  return new StackLocks(filesAt(location), `.pulumi/locks/organization/${project}/${stack.name}`);
+  const stateFolder = location.kind === 'file' ? new StateFolder(location.directory, project, stack.name) : undefined;
+  return new StackLocks(filesAt(location), `.pulumi/locks/organization/${project}/${stack.name}`, stateFolder);
 }
 
 /**
@@ -49,11 +51,13 @@ export class StackLocks {
     readonly files: BackendFiles,
     /** The stack's locks. */
     private readonly folder: string,
+    /** Undefined for a bucket. */
+    readonly stateFolder?: StateFolder,
   ) {}
 
   async list(): Promise<StackLock[]> {
     const ids = (await this.files.list(this.folder)).filter((path) => path.endsWith('.json'));
-    const locks = await Promise.all(ids.map(async (id) => parse(id, await this.files.read(id))));
+    const locks = await Promise.all(ids.map(async (id) => parse(id, await this.files.read(id), this.files)));
     // Without those that were removed in the meantime.
     return locks.filter((lock) => lock !== undefined).sort((a, b) => a.since.getTime() - b.since.getTime());
   }
@@ -74,11 +78,14 @@ export class StackLocks {
   }
 }
 
-function parse(id: string, text: string | undefined): StackLock | undefined {
+function parse(id: string, text: string | undefined, files: BackendFiles): StackLock | undefined {
   if (text === undefined) return undefined;
   const { pid, username, hostname, timestamp } = mapping(orUndefined((): unknown => JSON.parse(text)));
   const since = new Date(String(timestamp));
   if (typeof pid === 'number' && typeof username === 'string' && typeof hostname === 'string' && !isNaN(+since))
     return { id, user: username, host: hostname, pid, since };
-  throw new CommandError(`${id} is not a lock of the Pulumi CLI: it lacks pid, username, hostname or timestamp.`);
+  throw new CommandError(
+    `${files.placeOf(id)} is not a lock that Pulumi can read: it lacks pid, username, hostname or timestamp. ` +
+      'If no run is in progress, delete that file.',
+  );
 }

@@ -4,9 +4,13 @@ import { existsSync } from 'node:fs';
 import { copyFile } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { enclosingProject, ID_FILE, readProjectId } from '@prox-ops/operations/runtime/files/privateFolder';
+import {
+  enclosingProject,
+  ID_FILE,
+  idFileRemedy,
+  readProjectId,
+} from '@prox-ops/operations/runtime/files/privateFolder';
 import { withSecretFile } from '@prox-ops/operations/clients/secretFile';
-import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
 import type { ConfigMap, LocalWorkspace, Stack } from '@pulumi/pulumi/automation';
 import { CommandError, ExitCode } from '../../run/exit';
 import { keepingLayout } from '../../stack/keepLayout';
@@ -20,6 +24,8 @@ import { savedAccess, savedStacks, trustStackCertificate, useSavedAccess } from 
 import { shortStackName, useOrganization } from './stackName';
 import { NoState, unreadableState } from '../state/unreadableState';
 import { forgetKeptFile, keptFile } from '../../../config/reading/keptFiles';
+import { repairLocalState } from '../state/localState';
+import { refuseLostFiles } from './lostFiles';
 
 export { enclosingProject };
 
@@ -92,7 +98,7 @@ function withoutAccess(directory: string): string {
   if (files.length === 0) return 'For a new cluster: npx prox-ops init';
   return (
     `This folder has ${named(files)}, but no saved access to a cluster.\n` +
-    `If ${ID_FILE} was deleted, bring it back: ${packagePath('docs/state.md#the-private-folder')}\n` +
+    `If ${join(directory, ID_FILE)} was deleted, bring it back. ${idFileRemedy(directory)}\n` +
     'On another machine, get the access from a backup: npx prox-ops restore ARCHIVE\nFor a new cluster: npx prox-ops init'
   );
 }
@@ -113,6 +119,8 @@ export function findDirectory(start: string): string {
  */
 export async function openStack(project: Project, create = false): Promise<Stack> {
   requireBackend(project.directory);
+  await refuseLostFiles(project);
+  repairLocalState(project.directory, project.stackName);
   // Another thread derives the key of the state while the Automation API is loaded.
   const reading = create ? stateWithoutCli(readableStack(project)) : undefined;
   const [workspace, state] = await Promise.all([workspaceOf(project), reading]);

@@ -14,6 +14,7 @@ import { enginePrograms, pulumiCli } from './programs';
 import { stopsResponding } from '../project/unresponsiveBucket';
 import { shortStackName, withFullName } from '../project/stackName';
 import { unreadableState } from '../state/unreadableState';
+import { guardingState } from '../state/localState';
 
 /** The Automation API's result of a CLI call. */
 interface CallResult {
@@ -62,7 +63,7 @@ const { createCommandError } = automationErrors as unknown as { createCommandErr
  */
 export async function engineCommand(readTimeout = READ_TIMEOUT): Promise<PulumiCommand> {
   const cli = await enginePrograms();
-  const run = confirmingAbsence(runOf(cli.command, readTimeout));
+  const run = guarded(confirmingAbsence(runOf(cli.command, readTimeout)));
   const afterTags: Run = async (args, ...rest) => {
     if (!READS.test(args.join(' '))) await tagWrites;
     return waitingFor(WORK[args[0] ?? ''] ?? 'Waiting for Pulumi', () => run(args, ...rest));
@@ -89,6 +90,11 @@ export async function callPulumi(
   const variables = { PULUMI_SKIP_UPDATE_CHECK: 'true', ...environment };
   const run = confirmingAbsence(runOf(command, READ_TIMEOUT, leavesState));
   return (await run(args, directory, variables, undefined, undefined, undefined, input)).stdout;
+}
+
+function guarded(run: Run): Run {
+  return (args, cwd, environment, ...rest) =>
+    guardingState(args, cwd, { ...process.env, ...environment }, () => run(args, cwd, environment, ...rest));
 }
 
 /**

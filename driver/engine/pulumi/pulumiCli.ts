@@ -5,6 +5,7 @@ import { waitingFor } from '../../run/activity';
 import { CommandError } from '../../run/exit';
 import { cliEnvironment } from './cliEnvironment';
 import { withFullName } from '../project/stackName';
+import { guardingState } from '../state/localState';
 
 /**
  * Replaces a stack's state. Passes it to the CLI through a pipe. The Automation API would write it, with its
@@ -18,8 +19,12 @@ export async function importState(
   variables: NodeJS.ProcessEnv = {},
 ): Promise<void> {
   const environment = { ...process.env, ...workspace.envVars, ...variables };
+  const args = ['stack', 'import', '--stack', name];
+  const call = (): Promise<string> => runPulumi(args, workspace.workDir, environment, JSON.stringify(state));
+  // A temporary backend is discarded after a failure.
+  const isTemporary = variables.PULUMI_BACKEND_URL !== undefined;
   await waitingFor('Saving the state', () =>
-    runPulumi(['stack', 'import', '--stack', name], workspace.workDir, environment, JSON.stringify(state)),
+    isTemporary ? call() : guardingState(args, workspace.workDir, environment, call),
   );
 }
 

@@ -8,6 +8,7 @@ import { stateLocation } from '../locks/location';
 import type { Project } from '../project/project';
 import type * as CliNotes from '../stores/cliNotes';
 import { OWN_FOLDER } from '../../../config/run/ownFolder';
+import { warn } from '../../../tools/print';
 
 /**
  * A small value that every machine with the stack can read. It is not encrypted. In a folder or an S3 bucket it is a file next
@@ -32,12 +33,14 @@ export class StackNote<T> {
     this.path = `.pulumi/prox-ops/${projectName(directory) ?? 'prox-ops'}/${stackName}/${name}.json`;
   }
 
-  /** Undefined if it is missing or invalid. */
-  async read(): Promise<T | undefined> {
+  /** Undefined if it is missing or invalid. @param ifDamaged gets the place of a file that is empty or cut short. */
+  async read(ifDamaged: (place: string) => T | undefined = warnOfDamage): Promise<T | undefined> {
     if (!this.files) return this.parsed(await (await inTags()).readFromTags(this.project, this.name));
     for (const path of placesOfNote(this.path)) {
       const text = await this.files.read(path);
-      if (text !== undefined) return this.parsed(text);
+      if (text === undefined) continue;
+      const isDamaged = orUndefined((): unknown => JSON.parse(text)) === undefined;
+      return isDamaged ? ifDamaged(this.files.placeOf(path)) : this.parsed(text);
     }
     return undefined;
   }
@@ -50,6 +53,16 @@ export class StackNote<T> {
   private parsed(text: string | undefined): T | undefined {
     return orUndefined(() => this.shape.parse(JSON.parse(text ?? '')));
   }
+}
+
+const warned = new Set<string>();
+
+function warnOfDamage(place: string): undefined {
+  if (!warned.has(place))
+    warn(
+      `The note ${place} is empty or cut short, so prox-ops continues without what it had recorded. Delete that file.`,
+    );
+  warned.add(place);
 }
 
 /** It loads Pulumi's SDK, which `status` does not need for a folder or a bucket. */

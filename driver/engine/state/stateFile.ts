@@ -3,14 +3,13 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
 import { withPulumi } from '@prox-ops/operations/runtime/findings/remedy';
+import { COMPRESSIONS } from '../../../config/run/state/folder';
 import { Blocked } from '../../run/exit';
 import type { BackendFiles } from '../locks/files';
 import { importState } from '../pulumi/pulumiCli';
 
 /** Has the version of a backend's layout. */
 const LAYOUT = '.pulumi/meta.yaml';
-/** What follows `.json` in the name of a state. */
-const COMPRESSIONS = ['', '.gz', '.zst'];
 
 /** @throws CommandError for a backend from before 2023: there, the CLI keeps states and locks in other places. */
 export async function requireCurrentLayout(files: BackendFiles): Promise<void> {

@@ -1,4 +1,5 @@
 import type { Stack } from '@pulumi/pulumi/automation';
+import { watchState } from '../../../config/run/state/lastWhole';
 import { ExitCode, StoppedBeforeChange } from '../../run/exit';
 import { processOf } from '../locks/owner';
 import type { StackLock, StackLocks } from '../locks/store';
@@ -11,6 +12,7 @@ export function storeInFiles(stack: Stack, locks: StackLocks): StateStore {
   const ports = backendPorts(stack);
   const whileLocked = async (act: () => Promise<void>): Promise<void> => {
     await ports.requireCurrentLayout(locks.files);
+    using _watch = locks.stateFolder && watchState(locks.stateFolder);
     const lock = await takeLock(locks);
     try {
       await act();

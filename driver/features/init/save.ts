@@ -15,6 +15,7 @@ import { stateWithoutCli } from '../../engine/state/directRead';
 import { Blocked } from '../../run/exit';
 import { keepOwnFolderOutOfGit } from '../../run/outOfGit';
 import { hasKeysInProject, makePrivateFolder } from './privateFolder';
+import { isLost } from '@prox-ops/operations/runtime/files/fileProblems';
 
 /** Writes the stack file and the access to its state and to Proxmox. */
 export function saveStack(
@@ -78,6 +79,6 @@ export function saveAccess(project: Project, proxmoxToken: string, url?: string,
   keepOwnFolderOutOfGit(directory);
   claimStack(project);
   if (url !== undefined) replaceFile(backend, backendText(url), { hasSecrets: true });
-  if (!existsSync(passphrase)) replaceFile(passphrase, `${randomBytes(32).toString('base64')}\n`, { hasSecrets: true });
+  if (isLost(passphrase)) replaceFile(passphrase, `${randomBytes(32).toString('base64')}\n`, { hasSecrets: true });
   replaceFile(token, `${proxmoxToken}\n`, { hasSecrets: true });
 }

@@ -14,13 +14,24 @@ export function pauseNote(project: Project): StackNote<z.infer<typeof shape>> {
   return new StackNote(project, 'pause', shape);
 }
 
+/** No one is known to have paused, and no time. */
+const UNKNOWN = { by: '', at: new Date(0).toISOString() };
+
+/** A damaged note may have been a pause, so it counts as one. */
 export async function readPause(project: Project): Promise<Pause | undefined> {
-  return (await pauseNote(project).read())?.pause;
+  const note = await pauseNote(project).read((place) => ({
+    pause: { ...UNKNOWN, reason: `${place} is empty or cut short` },
+  }));
+  return note?.pause;
 }
 
 export function pauseText({ by, at, reason }: Pause): string {
   const why = reason === undefined ? '' : ` (${reason})`;
-  return `${by} paused rollouts on ${at.slice(0, 16).replace('T', ' ')} UTC${why}. To end the pause: ${proxOps('pause --clear')}`;
+  const what =
+    at === UNKNOWN.at
+      ? 'prox-ops takes rollouts to be paused'
+      : `${by} paused rollouts on ${at.slice(0, 16).replace('T', ' ')} UTC`;
+  return `${what}${why}. To end the pause: ${proxOps('pause --clear')}`;
 }
 
 /**

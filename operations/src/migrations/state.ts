@@ -27,11 +27,26 @@ export const STATE: Format<StoredState> = {
 /** The outputs of the `Cluster` component. Every update writes them, also a direct one, and no preview counts them as a change. */
 export const VERSION_OUTPUTS = { stateVersion: STATE.version };
 
+interface VersionedResources {
+  resources?: Pick<Entry, 'type' | 'outputs'>[] | undefined;
+}
+
+function isCluster({ type }: Pick<Entry, 'type'>): boolean {
+  return type === CLUSTER_COMPONENT;
+}
+
+function versionOf({ resources }: VersionedResources): unknown {
+  return (resources?.find(isCluster)?.outputs as { stateVersion?: unknown } | undefined)?.stateVersion;
+}
+
+/** For a reader that migrates nothing. The secrets may be encrypted. @throws NewerFormat */
+export function refuseNewerState(deployment: VersionedResources): void {
+  migrate({ ...STATE, migrations: [] }, { deployment: {} }, versionOf(deployment));
+}
+
 /** Today's form of an exported state: the same object if it has that form. @throws NewerFormat */
 export function migrateState<State extends StoredState>(stored: State): { state: State; done: string[] } {
-  const isCluster = ({ type }: Entry): boolean => type === CLUSTER_COMPONENT;
-  const { stateVersion } = (stored.deployment.resources?.find(isCluster)?.outputs ?? {}) as { stateVersion?: unknown };
-  const { data, done } = migrate(STATE, stored, stateVersion);
+  const { data, done } = migrate(STATE, stored, versionOf(stored.deployment));
   if (done.length === 0) return { state: stored, done };
   const withVersion = (entry: Entry): Entry =>
     isCluster(entry) ? { ...entry, outputs: { ...entry.outputs, ...VERSION_OUTPUTS } } : entry;

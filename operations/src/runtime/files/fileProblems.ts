@@ -1,5 +1,5 @@
-import { existsSync } from 'node:fs';
-import { messageOf } from '../errors.js';
+import { existsSync, readFileSync } from 'node:fs';
+import { messageOf, orUndefined } from '../errors.js';
 
 /** Why a file cannot be written or read, and what to do. */
 export const FILE_PROBLEMS: Record<string, [cause: string, remedy: string]> = {
@@ -45,4 +45,14 @@ export function writeFailure(
   return new WriteFailed(
     `${path} could not be written, because ${cause} (${code}). ${outcome} ${remedy}, and run the same command again.`,
   );
+}
+
+/** Whether a crash has left the file without content. Some file systems then keep its length, and fill it with zeros. */
+export function isEmptied(file: string): boolean {
+  return orUndefined(() => readFileSync(file).every((byte) => byte === 0)) === true;
+}
+
+/** Whether the file is missing or emptied. */
+export function isLost(file: string): boolean {
+  return !existsSync(file) || isEmptied(file);
 }

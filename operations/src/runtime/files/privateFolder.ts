@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { orUndefined } from '../errors.js';
@@ -27,7 +27,23 @@ export function readProjectId(project: string): ProjectId | undefined {
   const hasStates = Array.isArray(states) && states.every((name) => typeof name === 'string');
   if (typeof id === 'string' && /^\w[\w.-]*$/.test(id) && hasStates && typeof (place ?? '') === 'string')
     return { id, place, states };
-  throw new Error(`The state cannot be found, because ${file} is damaged. Get that file back from Git.`);
+  throw new Error(`The state cannot be found, because ${file} is damaged. ${idFileRemedy(project)}`);
+}
+
+/** How to get the id file back. It may never have been committed. */
+export function idFileRemedy(project: string): string {
+  const projects = folderBelow(stateHome(), '');
+  const namesIn = (folder: string): string[] => orUndefined(() => readdirSync(folder)) ?? [];
+  const ofProject = namesIn(projects).flatMap((id) => {
+    const stacks = join(projects, id, 'stacks');
+    const isOurs = (stack: string): boolean =>
+      orUndefined(() => readFileSync(join(stacks, stack, 'project'), 'utf8') === `${realpathSync(project)}\n`) === true;
+    const states = namesIn(stacks).filter((stack) => existsSync(join(stacks, stack, 'state')));
+    return namesIn(stacks).some(isOurs) ? [JSON.stringify({ id, states })] : [];
+  });
+  return ofProject.length === 1
+    ? `Get that file from Git, or write this into it: ${ofProject[0]}`
+    : `Get that file from Git, or write this into it, with the name of the project's folder in ${projects}: {"id":"NAME","states":["STACK"]}`;
 }
 
 /** Home may vanish with a container, a pod or a CI job, so only XDG_STATE_HOME counts there. */

@@ -68,3 +68,15 @@ function ps(pid: number, ...columns: string[]): string {
   const env = { ...process.env, LC_ALL: 'C', TZ: 'UTC' };
   return orUndefined(() => execFileSync('ps', args, { encoding: 'utf8', env, stdio: 'pipe' }).trim()) ?? '';
 }
+
+/** Clock ticks a second in /proc. Linux shows this value to every program. */
+const TICKS = 100;
+
+/** Milliseconds since the epoch. NaN when it cannot be read. */
+export function startTime({ start }: RunningProcess): number {
+  return process.platform === 'linux' ? bootTime() + (Number(start) / TICKS) * 1000 : Date.parse(start);
+}
+
+function bootTime(): number {
+  return Number(/^btime (\d+)$/m.exec(readFileSync('/proc/stat', 'utf8'))?.[1] ?? 0) * 1000;
+}

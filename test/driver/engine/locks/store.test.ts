@@ -70,8 +70,9 @@ describe('locks in a folder', () => {
     }
   });
 
-  it('are reported by name when damaged', async () => {
+  it('are reported with their whole path when damaged', async () => {
     write('a.json', '{"pid":');
-    await assert.rejects(store().list(), { name: 'CommandError', message: /a\.json is not a lock/ });
+    const message = new RegExp(`^${RegExp.escape(join(root.path, folder, 'a.json'))} is not a lock.*delete that file`);
+    await assert.rejects(store().list(), { name: 'CommandError', message });
   });
 });

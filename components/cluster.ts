@@ -3,6 +3,7 @@ import { VERSION_OUTPUTS } from '@prox-ops/operations/migrations/state';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { teardownLeftBehind } from '@prox-ops/operations/runtime/contract/teardown';
+import { removeKubeconfigsAfterEngine } from '@prox-ops/operations/runtime/processes/pluginKubeconfigs';
 import * as pulumi from '@pulumi/pulumi';
 import { named } from '@prox-ops/operations/runtime/words';
 import { load, loadForUnitTest } from '../config/load';
@@ -10,6 +11,7 @@ import { requestToAdopt } from '../config/migrations/adopted';
 import { readSharing } from '../config/run/copies';
 import { withRunChoices } from '../config/run/nodeChoices';
 import { narrowToTargets } from '../config/run/narrowing';
+import { guardDirectUpdate } from '../config/run/state/directUpdate';
 import { outdatedSdk } from '../config/run/projectPackages';
 import { planCluster, type ClusterPlan, type NodePlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
@@ -130,7 +132,13 @@ export class Cluster extends pulumi.ComponentResource {
 /** The driver checks these itself, and first finishes the nodes of an earlier run. */
 function refuseDirectUpdate(config: StackConfig): void {
   const directory = pulumi.getRootDirectory();
-  const refusal = outdatedSdk(directory) ?? readSharing(directory, pulumi.getStack()).refusal ?? requestToAdopt(config);
+  const [organization, project, stack] = [pulumi.getOrganization(), pulumi.getProject(), pulumi.getStack()];
+  removeKubeconfigsAfterEngine();
+  const refusal =
+    guardDirectUpdate({ directory, organization, project, stack }) ??
+    outdatedSdk(directory) ??
+    readSharing(directory, pulumi.getStack()).refusal ??
+    requestToAdopt(config);
   if (refusal !== undefined) throw new pulumi.RunError(refusal);
 }
 

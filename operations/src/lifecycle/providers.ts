@@ -21,6 +21,7 @@ import { STEP } from '../runtime/contract/table.js';
 import { PreconditionFailed, StepError, withRemedy } from '../runtime/errors.js';
 import { messageWithData } from '../step/stepError.js';
 import { realProcesses } from '../runtime/processes/processes.js';
+import { removeKubeconfigsAfterEngine } from '../runtime/processes/pluginKubeconfigs.js';
 
 /**
  * The providers of the lifecycle resources, as Pulumi's dynamic provider calls them. A delete runs the code in the state, which
@@ -41,6 +42,8 @@ export function lifecycleProvider(
   deps?: Partial<StepDeps>,
   memory: UpdateMemory = MEMORY_OF_PROCESS,
 ): Provider<TaintedInputs> {
+  // `pulumi refresh` and `pulumi destroy` run no program.
+  removeKubeconfigsAfterEngine();
   return storingAccessOnce(deps?.env, {
     create: (inputs) =>
       withoutTrace(async () => {

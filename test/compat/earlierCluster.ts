@@ -3,7 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { parseDocument } from 'yaml';
-import { savedAccess } from '../../config/run/savedAccess';
+import { type SavedAccess, savedAccess } from '../../config/run/savedAccess';
 import { readCertificate } from '../../driver/features/init/certificate';
 import { productionInventory } from '../../lab/inventory/production';
 import { editStack, setKey } from '../support/engine-cluster';
@@ -14,7 +14,6 @@ import { REPOSITORY } from '../support/stack-files';
 import { checkoutOf, type Release } from './releases';
 
 export const WORKERS = ['lab-work-1', 'lab-work-2', 'lab-work-3', 'lab-work-4'] as const;
-export const SAVED = '.prox-ops/stacks/lab';
 /** Who has run `init` does not set these. */
 const SAVED_VARIABLES = ['PULUMI_BACKEND_URL', 'PULUMI_CONFIG_PASSPHRASE_FILE', 'PROXMOX_VE_API_TOKEN'];
 export const SKIP_POLICIES = skipPolicies('the first roll after the update checks them');
@@ -139,8 +138,13 @@ export class EarlierCluster {
     return stdout;
   }
 
+  /** Where `init` has saved the state and its keys: in the project before 0.11.0, and else in the private folder. */
+  saved(): SavedAccess {
+    return savedAccess(this.engine.project, 'lab');
+  }
+
   pulumi(...args: string[]): Promise<Finished> {
-    const { state, passphrase } = savedAccess(this.engine.project, 'lab');
+    const { state, passphrase } = this.saved();
     const saved = {
       PULUMI_BACKEND_URL: `file://${state}`,
       PULUMI_CONFIG_PASSPHRASE_FILE: passphrase,

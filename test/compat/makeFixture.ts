@@ -18,7 +18,7 @@ import {
 import { killAtEvent } from '../support/engine-cluster';
 import type { EngineLab } from '../support/engine-lab';
 import { adoptedBy08 } from './adoptedCluster';
-import { EarlierCluster, SAVED, SKIP_POLICIES, WORKERS } from './earlierCluster';
+import { EarlierCluster, SKIP_POLICIES, WORKERS } from './earlierCluster';
 import { examplesOf } from './examples';
 import { checkoutOf, type Release, RELEASES } from './releases';
 
@@ -61,7 +61,7 @@ async function ofRelease(version: string, identity: string, encrypted: string[])
   const cluster = await EarlierCluster.start(release);
   const { engine } = cluster;
   const saved = (name: 'state' | 'passphrase'): string =>
-    release.format === 1 ? engine.lab.directory[name] : join(engine.project, SAVED, name);
+    release.format === 1 ? engine.lab.directory[name] : cluster.saved()[name];
   try {
     await cluster.build({ workers: 1 });
     await cluster.succeeds('secrets', 'export', SECRETS_COPY, ...encrypted);

@@ -8,7 +8,7 @@ import { REPOSITORY } from '../support/stack-files';
 export interface Release {
   commit: string;
   /** The format version that it writes (docs/updating.md). */
-  format: 1 | 2;
+  format: 1 | 2 | 3;
   /** Whether it has `prox-ops backup`. */
   archives: boolean;
 }
@@ -24,6 +24,7 @@ export const RELEASES = {
   '0.8.0': { commit: 'f25814300dd0146bfbe388a82fe2928f03eef47d', format: 2, archives: true },
   '0.9.0': { commit: 'afed13486bad582fd2ddd8e58e30c7b81bbb2532', format: 2, archives: true },
   '0.10.0': { commit: 'a6c7fab5341b8c45c5e1337b65fb209ecca4fabe', format: 2, archives: true },
+  '0.11.0': { commit: '74ff4f0b9fffab5cf15eea5c4df7cdd86d29c01a', format: 3, archives: true },
 } satisfies Record<string, Release>;
 
 const run = promisify(execFile);

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { cordoned, generations, powerCut, runPod } from '../support/engine-cluster';
-import { EarlierCluster, SAVED, SKIP_POLICIES, WORKERS } from './earlierCluster';
+import { EarlierCluster, SKIP_POLICIES, WORKERS } from './earlierCluster';
 import type { Release } from './releases';
 import { isOwnershipTag } from '@prox-ops/operations/clients/proxmox/ownershipTag';
 import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
@@ -100,7 +100,7 @@ export function testUpdateFrom(release: Release): void {
 
   if (archives)
     it('gets its lost state and access back from the archive, with nothing to change', async () => {
-      const saved = join(cluster.engine.project, SAVED);
+      const saved = dirname(cluster.saved().state);
       renameSync(saved, `${saved}-earlier`);
       try {
         await cluster.succeeds('restore', ...ARCHIVE);

@@ -1,7 +1,7 @@
 import { RELEASES } from './releases';
 import { testUpdateFrom } from './update';
 
-describe('a cluster of release 0.10.0', function () {
+describe('a cluster of release 0.11.0', function () {
   this.timeout(1_200_000);
-  testUpdateFrom(RELEASES['0.10.0']);
+  testUpdateFrom(RELEASES['0.11.0']);
 });

@@ -15,7 +15,7 @@ import { parsePins } from '../../config/shapes/pins';
 import { type Deployment, plain, type StateEntry } from '../../driver/engine/state/deployment';
 import type { ReadableStack } from '../../driver/engine/state/directRead';
 import { readState, type StackState, VM_TYPE } from '../../driver/engine/state/state';
-import { isRefreshed } from '../../driver/engine/vms/appliedVm';
+import { hasAppliedInputs } from '../../driver/engine/vms/appliedVm';
 import { unpackArchive } from '../../driver/features/backup/archive';
 import { decrypt } from '../../driver/features/backup/encryption';
 import { readCopy } from '../../driver/features/secrets/copy';
@@ -105,7 +105,7 @@ function testCluster(fixture: StoredCluster): void {
       nodes.map(({ name, vmId, talos }) => ({ name, vmId, talos })),
     );
     for (const { name, dataDisk } of nodes) {
-      assert.equal(isRefreshed(read, name), false, name);
+      assert.ok(hasAppliedInputs(read, name), name);
       const custody = read.custodyOf(name);
       assert.equal(custody === 'none', dataDisk === undefined, `${name}: ${custody}`);
       if (custody !== 'none' && custody !== 'ownedByVm') assert.deepEqual(read.dataVolumes(name), { 1: dataDisk });

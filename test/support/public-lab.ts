@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { StackState } from '../../driver/engine/state/state';
-import { isRefreshed } from '../../driver/engine/vms/appliedVm';
+import { hasAppliedInputs } from '../../driver/engine/vms/appliedVm';
 import type { HandmadeNode, HandmadeSpec } from '../../lab/handmade/spec';
 import type { LabNetwork } from '../../lab/world/network';
 import { editStack, setKey } from './engine-cluster';
@@ -60,7 +60,7 @@ export async function assertNothingToDo(lab: HandmadeLab): Promise<void> {
 export async function adoptUnnoticed(lab: HandmadeLab, args: string[] = []): Promise<void> {
   const output = await adoptAndUpdate(lab, args, async () => {
     const state = new StackState(JSON.parse(await lab.engine.pulumiSucceeds('stack', 'export')));
-    for (const { name } of lab.spec.nodes) assert.equal(isRefreshed(state, name), false, name);
+    for (const { name } of lab.spec.nodes) assert.ok(hasAppliedInputs(state, name), name);
   });
   assert.doesNotMatch(output, /✗/);
   await assertNothingToDo(lab);

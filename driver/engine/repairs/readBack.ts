@@ -2,12 +2,14 @@ import { isDeepStrictEqual } from 'node:util';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { isFromGuest, topProperty } from '../../../config/planner/vmProperties';
 import { messageOf } from '../../run/exit';
+import { nodeOfResource } from '../../run/urn';
 import { ChangeSet } from '../pulumi/changes';
 import { editedOutputs, hasUnknown, type StateEntry } from '../state/deployment';
 import { type StackState, VM_TYPE } from '../state/state';
 import { changeEntries } from './repairs';
 import { STACK_TYPE } from './unfinishedBuild';
 import type { StackView } from '../view';
+import { hasAppliedInputs, withApplied } from '../vms/appliedVm';
 
 type Listener = (event: EngineEvent) => void;
 
@@ -15,6 +17,7 @@ type Listener = (event: EngineEvent) => void;
  * Runs an update. After the provider has changed one property of a VM, it reads all of them into the state, also those that
  * were changed manually. Its next diff would undo them, or replace the VM. So the state gets its previous values back.
  * So does an output of the stack that the update did not know, because it has skipped a new node.
+ * Inputs that the update has given to a VM, but not to the copy in NodeReady, are recorded as applied.
  * @param before the state right before the update.
  */
 export async function withoutReadBack(
@@ -44,7 +47,9 @@ async function restoreOutputs(
   report: (what: string) => void,
 ): Promise<void> {
   const updated = changes.all().filter(({ type, node, ops }) => type === VM_TYPE && node && ops.includes('update'));
-  if (updated.length === 0 && !changes.all().some(({ outputs }) => hasUnknown(outputs?.after))) return;
+  const now = await view.state();
+  // A write would drop the operations of a killed engine, which the next run needs.
+  if (now.pendingOperations().length > 0) return;
   const previous = before.resources() as StateEntry[];
   const restored = (entry: StateEntry): StateEntry => {
     if (entry.type === STACK_TYPE)
@@ -54,11 +59,11 @@ async function restoreOutputs(
       );
     const paths = updated.find(({ urn }) => urn === entry.urn)?.paths;
     const old = paths && previous.find(({ urn }) => urn === entry.urn);
-    return old ? withPreviousOutputs(old, entry, paths.map(topProperty)) : entry;
+    const read = old ? withPreviousOutputs(old, entry, paths.map(topProperty)) : entry;
+    const node = entry.type === VM_TYPE ? nodeOfResource(entry.urn, entry.parent) : undefined;
+    const isAhead = node !== undefined && hasAppliedInputs(before, node) && !hasAppliedInputs(now, node);
+    return isAhead ? withApplied(read, read.inputs ?? {}) : read;
   };
-  const now = await view.state();
-  // A write would drop the operations of a killed engine, which the next run needs.
-  if (now.pendingOperations().length > 0) return;
   if ((now.resources() as StateEntry[]).some((entry) => restored(entry) !== entry))
     await changeEntries(view.stack, { report }, (resources) => resources.map(restored));
 }

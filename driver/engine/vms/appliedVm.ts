@@ -4,7 +4,7 @@ import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { OWN_DESCRIPTION, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { listOf, mapping, valueAt, type Mapping } from '../../../config/reading/values';
 import { plain, type StateEntry } from '../state/deployment';
-import { NODE_READY_TYPE, type StackState, VM_TYPE } from '../state/state';
+import { NODE_READY_TYPE, type StackState, type StateResource, VM_TYPE } from '../state/state';
 
 type State = Pick<StackState, 'ofNode'>;
 
@@ -31,7 +31,7 @@ export function lostInRefresh(state: State, node: string): Mapping {
   );
   if (!vm || !ready?.inputs['hardware']) return {};
   const notes = withoutNotes(vm);
-  if (!isRefreshed(state, node)) return notes;
+  if (!mayBeRefreshed(vm)) return notes;
   const [inputs, hardware] = [mapping(plain(vm.inputs)), mapping(plain(ready.inputs['hardware']))];
   const { host, name, vmName = name } = mapping(plain(ready.inputs['node']));
   return {
@@ -53,16 +53,24 @@ function withoutNotes({ inputs, outputs }: Pick<StateEntry, 'inputs' | 'outputs'
   return description !== undefined && [given, read].some(hasNotes) ? { description } : {};
 }
 
-/**
- * Whether the inputs of a node's VM come from `pulumi refresh`. An update stores a list of dependencies for each input, and most
- * lists are empty. A refresh removes the empty ones. That is the engine's doing, so it holds for every version of the plugin.
- */
-export function isRefreshed(state: State, node: string): boolean {
-  const vm = state.ofNode(node).find(({ type }) => type === VM_TYPE) as StateEntry | undefined;
-  return Object.values(vm?.propertyDependencies ?? {}).every((urns) => listOf(urns).length > 0);
+/** Whether a refresh may have overwritten the inputs of a node's VM, and NodeReady has no copy of them. */
+export function isVmUnsure(state: State, node: string): boolean {
+  const vm = state.ofNode(node).find(({ type }) => type === VM_TYPE);
+  const ready = inputsOf(state, node, NODE_READY_TYPE);
+  return vm !== undefined && ready !== undefined && !ready['hardware'] && mayBeRefreshed(vm);
 }
 
-/** A VM's entry with these inputs as applied. `isRefreshed` needs one empty list, and `name` depends on no resource. */
+/** Whether the inputs of a node's VM count as applied, just as the state has them. */
+export function hasAppliedInputs(state: State, node: string): boolean {
+  return !isVmUnsure(state, node) && Object.keys(lostInRefresh(state, node)).every((key) => key === 'description');
+}
+
+/** A refresh leaves no trace of its own, but it removes every empty list of dependencies. So such a list rules it out. */
+function mayBeRefreshed(vm: StateResource): boolean {
+  return Object.values((vm as StateEntry).propertyDependencies ?? {}).every((urns) => listOf(urns).length > 0);
+}
+
+/** A VM's entry whose inputs count as applied until the next refresh, whatever NodeReady has. `name` depends on no resource. */
 export function withApplied(entry: StateEntry, inputs: Mapping): StateEntry {
   return { ...entry, inputs, propertyDependencies: { ...entry.propertyDependencies, name: [] } };
 }

@@ -10,7 +10,7 @@ import type { LiveDisk } from './liveDisks';
 import type { GuestConfig } from '@prox-ops/operations/clients/proxmox/reads';
 import { NODE_READY_TYPE, type StackState } from '../../engine/state/state';
 import { appliedConfiguration } from '../machines/compare';
-import { appliedVm, inputsOf, isRefreshed } from '../../engine/vms/appliedVm';
+import { appliedVm, inputsOf, isVmUnsure } from '../../engine/vms/appliedVm';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 import { type VmDifference, vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
@@ -105,7 +105,7 @@ export function recordedOf(state: Pick<StackState, 'ofNode' | 'dataVolumes'>, na
     release,
     taints,
     vm,
-    isVmUnsure: vm !== undefined && !joined['hardware'] && isRefreshed(state, name),
+    isVmUnsure: isVmUnsure(state, name),
     configuration: appliedConfiguration(state, name),
     volumes: state.dataVolumes(name),
   };

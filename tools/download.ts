@@ -1,12 +1,13 @@
 import { createHash } from 'node:crypto';
 import { createReadStream, createWriteStream, mkdirSync, renameSync, rmSync } from 'node:fs';
+import * as http from 'node:http';
+import * as https from 'node:https';
 import { basename, dirname, join, relative } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createGunzip } from 'node:zlib';
 import { extract } from 'tar-stream';
-import type { Response } from 'undici';
 import { messageWithCause } from './errors';
 import type { Download } from './spec';
 
@@ -16,7 +17,7 @@ const RESPONSE_TIMEOUT_MS = 30_000;
 const STALL_TIMEOUT_MS = 60_000;
 /** The pause before each further attempt. */
 const PAUSES_MS = [250, 2000, 10_000, 20_000];
-const CUT_CONNECTION = ['ECONNRESET', 'UND_ERR_SOCKET'];
+const MOST_REDIRECTS = 20;
 
 /** In MiB. The largest tool has less than 200. */
 const LARGEST = { tool: 1024, checksums: 1 };
@@ -59,7 +60,7 @@ export class Downloader {
     }
   }
 
-  /** Starts an interrupted download again. undici's RetryAgent would resume it, but then stalls. */
+  /** Starts an interrupted download again. */
   private async repeated<T>(download: () => Promise<T>): Promise<T> {
     for (const pause of this.pausesMs)
       try {
@@ -81,46 +82,45 @@ export class Downloader {
 
   private async *chunks(url: string, largestMib: number, onBytes?: OnBytes): AsyncGenerator<Uint8Array> {
     const response = await this.answer(url);
-    const total = Number(response.headers.get('content-length')) || undefined;
+    const total = Number(response.headers['content-length']) || undefined;
     let received = 0;
     const isTooLarge = (): boolean => Math.max(received, total ?? 0) > largestMib * 2 ** 20;
+    response.setTimeout(STALL_TIMEOUT_MS, () =>
+      response.destroy(new Error(`no data for ${STALL_TIMEOUT_MS / 1000} s`)),
+    );
     try {
-      for await (const chunk of (response.body ?? []) as AsyncIterable<Uint8Array>) {
+      for await (const chunk of response as AsyncIterable<Uint8Array>) {
         received += chunk.length;
         if (isTooLarge()) break;
         onBytes?.(received, total);
         yield chunk;
       }
     } catch (error) {
-      const hasStalled = codeOf(error) === 'UND_ERR_BODY_TIMEOUT';
-      const why = hasStalled ? `no data for ${STALL_TIMEOUT_MS / 1000} s` : messageWithCause(error);
-      throw new Interrupted(`the download of ${url} was interrupted (${why})`);
+      throw new Interrupted(`the download of ${url} was interrupted (${messageWithCause(error)})`);
     }
     if (isTooLarge()) throw new Error(`${url} is larger than ${largestMib} MiB`);
   }
 
-  private async answer(url: string): Promise<Response> {
+  private async answer(url: string): Promise<http.IncomingMessage> {
     const { host } = new URL(url);
     const known = this.unreachable.get(host);
     if (known !== undefined) throw new Error(known);
-    const response = await get(url).catch((error: unknown) => {
-      const message = `${host} is unreachable (${messageWithCause(error)})`;
-      if (this.reached.has(host) || CUT_CONNECTION.includes(codeOf(error))) throw new Interrupted(message);
+    const response = await get(url).catch((error: NodeJS.ErrnoException) => {
+      // The error for a host with several addresses has only a code.
+      const message = `${host} is unreachable (${error.message || error.code})`;
+      if (this.reached.has(host) || error.code === 'ECONNRESET') throw new Interrupted(message);
       this.unreachable.set(host, message);
       throw new Error(message);
     });
     this.reached.add(host);
-    if (response.status !== 200) {
-      await response.body?.cancel();
-      const message = `${url} answered with HTTP status ${response.status}`;
-      throw response.status >= 500 || response.status === 429 ? new Interrupted(message) : new Error(message);
+    const { statusCode: status = 0 } = response;
+    if (status !== 200) {
+      response.destroy();
+      const message = `${url} answered with HTTP status ${status}`;
+      throw status >= 500 || status === 429 ? new Interrupted(message) : new Error(message);
     }
     return response;
   }
-}
-
-function codeOf(error: unknown): string {
-  return ((error as Error).cause as { code?: string } | undefined)?.code ?? '';
 }
 
 /** Finds the SHA-256 of `name` in a checksum file: a 'SHA256  NAME' line, or the file's only word. */
@@ -159,17 +159,31 @@ async function unpack(archive: string, member: string, target: string): Promise<
   if (!found) throw new Error(`${basename(archive)} does not contain ${member}`);
 }
 
-/** A GET request that honours HTTPS_PROXY and NO_PROXY. */
-async function get(url: string): Promise<Response> {
-  // Loaded on demand: most commands download nothing.
-  const { Agent, EnvHttpProxyAgent, fetch } = await import('undici');
-  const httpsProxy = [process.env['https_proxy'], process.env['HTTPS_PROXY']].find(Boolean);
-  const options = { connect: { timeout: RESPONSE_TIMEOUT_MS }, bodyTimeout: STALL_TIMEOUT_MS };
-  const dispatcher =
-    url.startsWith('https:') && httpsProxy ? new EnvHttpProxyAgent({ httpsProxy, ...options }) : new Agent(options);
-  // undici's headersTimeout would not cover the wait for a proxy's tunnel.
+/** A GET request that honours HTTPS_PROXY and NO_PROXY. Not `fetch`, which gives up a connection after ten seconds. */
+function get(url: string): Promise<http.IncomingMessage> {
+  const { promise, resolve, reject } = Promise.withResolvers<http.IncomingMessage>();
   const limit = new AbortController();
-  const late = new Error(`${new URL(url).host} did not answer within ${RESPONSE_TIMEOUT_MS / 1000} s`);
-  const timer = setTimeout(() => limit.abort(late), RESPONSE_TIMEOUT_MS);
-  return fetch(url, { signal: limit.signal, dispatcher }).finally(() => clearTimeout(timer));
+  const timer = setTimeout(() => {
+    // A request that still waits for a proxy's tunnel reports no error.
+    reject(new Error(`no answer within ${RESPONSE_TIMEOUT_MS / 1000} s`));
+    limit.abort();
+  }, RESPONSE_TIMEOUT_MS);
+  followRedirects(new URL(url), limit.signal).then(resolve, reject);
+  return promise.finally(() => clearTimeout(timer));
+}
+
+async function followRedirects(url: URL, signal: AbortSignal): Promise<http.IncomingMessage> {
+  for (let count = 0; count <= MOST_REDIRECTS; count++) {
+    const agent = url.protocol === 'https:' && new https.Agent({ proxyEnv: process.env, timeout: RESPONSE_TIMEOUT_MS });
+    const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
+      (agent ? https : http)
+        .get(url, { agent, signal, headers: { 'user-agent': 'prox-ops' } }, resolve)
+        .on('error', reject);
+    });
+    const { statusCode: status = 0, headers } = response;
+    if (status < 300 || status >= 400 || headers.location === undefined) return response;
+    response.destroy();
+    url = new URL(headers.location, url);
+  }
+  throw new Error(`more than ${MOST_REDIRECTS} redirects`);
 }

@@ -3,7 +3,7 @@ export class ToolsError extends Error {
   override readonly name = 'ToolsError';
 }
 
-/** The message of an error and its cause. Node's fetch only reports "fetch failed" and puts the reason in the cause. */
+/** The message of an error and its cause. */
 export function messageWithCause(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;

@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import { answerText } from '@prox-ops/operations/clients/answerSize';
+import { fetchThroughProxy } from '@prox-ops/operations/clients/proxy';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findings/finding';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { sentence } from '@prox-ops/operations/runtime/words';
@@ -19,7 +20,9 @@ const TIMEOUT = 10_000;
 /** The names in a list of an image factory. Undefined without an answer: Proxmox may still reach it. */
 export async function factoryList(factory: string, path: string): Promise<string[] | undefined> {
   try {
-    const response = await fetch(`${factory.replace(/\/$/, '')}/${path}`, { signal: AbortSignal.timeout(TIMEOUT) });
+    const response = await fetchThroughProxy(`${factory.replace(/\/$/, '')}/${path}`, {
+      signal: AbortSignal.timeout(TIMEOUT),
+    });
     const list: unknown = JSON.parse(await answerText(Readable.from(response.body ?? [])));
     if (!Array.isArray(list) || list.length === 0) return undefined;
     return list.map((one: unknown) => String(typeof one === 'string' ? one : mapping(one)['name']));

@@ -1,5 +1,6 @@
 import { unescape } from 'node:querystring';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fetchThroughProxy } from '@prox-ops/operations/clients/proxy';
 
 export interface SendOptions {
   /** Milliseconds for one attempt. */
@@ -43,7 +44,7 @@ async function post(url: string, body: unknown, options: SendOptions): Promise<R
   const signal = AbortSignal.any([options.signal, AbortSignal.timeout(options.timeout)]);
   try {
     const { address, login } = withoutLogin(url);
-    const response = await (options.fetch ?? fetch)(address, {
+    const response = await (options.fetch ?? fetchThroughProxy)(address, {
       method: 'POST',
       headers: { 'content-type': 'application/json', 'user-agent': 'prox-ops', ...login },
       body: JSON.stringify(body),

@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import { answerText } from '../clients/answerSize.js';
+import { fetchThroughProxy } from '../clients/proxy.js';
 import { realClock } from '../runtime/time/clock.js';
 import type { Clock } from '../runtime/contract/contract.js';
 import { until, type PollResult } from '../runtime/time/waiting.js';
@@ -45,7 +46,7 @@ export function awaitImage(url: string, { clock = realClock, report }: BuildWait
 
 async function ask(url: string): Promise<{ isLate: boolean; refusal?: string }> {
   try {
-    const response = await fetch(url, { signal: AbortSignal.timeout(REQUEST_TIMEOUT) });
+    const response = await fetchThroughProxy(url, { signal: AbortSignal.timeout(REQUEST_TIMEOUT) });
     if (response.status === 400 || response.status === 404)
       return { isLate: false, refusal: (await answerText(Readable.from(response.body ?? []))).trim().slice(0, 300) };
     await response.body?.cancel();

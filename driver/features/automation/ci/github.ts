@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
 import { Octokit } from '@octokit/rest';
 import { answerText } from '@prox-ops/operations/clients/answerSize';
+import { fetchThroughProxy } from '@prox-ops/operations/clients/proxy';
 import type { Environment } from '@prox-ops/operations/runtime/contract/runContext';
 import { ended, named } from '@prox-ops/operations/runtime/words';
 import { warn } from '../../../../tools/print';
@@ -48,7 +49,7 @@ function fetchWithin(timeout: number): typeof fetch {
     const limit = new AbortController();
     const timer = setTimeout(() => limit.abort(new Error(`no answer within ${timeout / 1000} s`)), timeout);
     try {
-      const response = await fetch(url, { ...options, signal: limit.signal });
+      const response = await fetchThroughProxy(url, { ...options, signal: limit.signal });
       // Octokit would take an answer that breaks off for an empty one.
       await answerText(Readable.from(response.clone().body ?? []));
       return response;

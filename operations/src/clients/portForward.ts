@@ -2,7 +2,10 @@ import { Duplex, PassThrough } from 'node:stream';
 import type { KubeConfig } from '@kubernetes/client-node';
 import type { Kubeconfig } from './kubeconfig.js';
 
-type Library = typeof import('@kubernetes/client-node');
+type Library = typeof import('@kubernetes/client-node/dist/web-socket-handler.js');
+
+/** The channels of a forwarded port. Each begins with the number of the port, in two bytes. */
+const CHANNEL = { data: 0, errors: 1 };
 
 /** Milliseconds. The API server waits for a kubelet that does not answer. */
 const OPEN_TIMEOUT = 30_000;
@@ -18,19 +21,25 @@ export async function openPort(
   port: number,
   timeout = OPEN_TIMEOUT,
 ): Promise<Duplex> {
-  // Only this module: the whole package takes half a second to load.
+  // Only this module: the library's `PortForward` loads the types of the whole API, which takes half a second.
   // eslint-disable-next-line @typescript-eslint/no-require-imports -- see above
-  const { PortForward } = require('@kubernetes/client-node/dist/portforward.js') as Library;
+  const { WebSocketHandler } = require('@kubernetes/client-node/dist/web-socket-handler.js') as Library;
   const limited: Kubeconfig = {
     getCurrentCluster: () => config.getCurrentCluster(),
     // The library passes these options to its WebSocket.
     applyToHTTPSOptions: (options) => config.applyToHTTPSOptions(Object.assign(options, { handshakeTimeout: timeout })),
   };
-  const forward = new PortForward(limited as KubeConfig);
   const toPod = new PassThrough();
   const fromPod = new PassThrough();
   const errors = new PassThrough();
-  const opening = forward.portForward(namespace, pod, [port], fromPod, errors, toPod);
+  const begun = new Set<number>();
+  const path = `/api/v1/namespaces/${namespace}/pods/${pod}/portforward?ports=${port}`;
+  const opening = new WebSocketHandler(limited as KubeConfig).connect(path, null, (channel, bytes) => {
+    if (channel > CHANNEL.errors) return false;
+    (channel === CHANNEL.data ? fromPod : errors).write(begun.has(channel) ? bytes : bytes.subarray(2));
+    begun.add(channel);
+    return true;
+  });
   const socket = (await opening.catch((refusal: unknown) => {
     // A refused WebSocket rejects with an event instead of an Error: `Unexpected server response: 403`.
     const { message } = refusal as { message?: unknown };
@@ -41,6 +50,7 @@ export async function openPort(
     close(): void;
     onclose: (() => void) | null;
   };
+  WebSocketHandler.handleStandardInput(socket, toPod, CHANNEL.data);
   const stream = new PodStream(fromPod, toPod, () => socket.close());
   socket.onclose = () => fromPod.end();
   // The kubelet reports here that nothing listens on the port.

@@ -31,9 +31,9 @@ let thread: Worker | undefined;
 
 /**
  * Takes the lock of a path, which is the folder `PATH.lock`. A process that was suspended may lose it without notice.
- * @param onBusy is called before each wait, and can throw to give up. @returns a function that releases the lock.
+ * @param onBusy is called before each wait, and can throw to give up.
  */
-export async function acquireLock(file: string, onBusy: () => unknown): Promise<() => Promise<void>> {
+export async function acquireLock(file: string, onBusy: () => unknown): Promise<AsyncDisposable> {
   thread ??= new Worker(THREAD, { eval: true, workerData: require.resolve('proper-lockfile'), execArgv: [], env: {} });
   thread.unref();
   const expire = futureLockExpiry(`${file}.lock`);
@@ -43,10 +43,12 @@ export async function acquireLock(file: string, onBusy: () => unknown): Promise<
     thread.postMessage({ file, stale: STALE_AFTER, port }, [port]);
     const [failure] = (await once(own, 'message')) as [{ code?: string; message: string } | undefined];
     if (!failure)
-      return async () => {
-        // Only a listener for messages keeps the process alive until the port closes.
-        own.on('message', () => undefined).postMessage('release');
-        await once(own, 'close');
+      return {
+        async [Symbol.asyncDispose]() {
+          // Only a listener for messages keeps the process alive until the port closes.
+          own.on('message', () => undefined).postMessage('release');
+          await once(own, 'close');
+        },
       };
     if (failure.code !== 'ELOCKED') throw Object.assign(new Error(failure.message), failure);
     await expire();
@@ -79,7 +81,7 @@ export async function withLock<T>(
   await mkdir(dirname(path), { recursive: true });
   const holderFile = `${path}.pid`;
   let reported = 0;
-  const release = await acquireLock(path, async () => {
+  await using _lock = await acquireLock(path, async () => {
     const holder = Number(await readFile(holderFile, 'utf8').catch(() => ''));
     if (holder > 0 && holder !== reported) onWait?.((reported = holder));
   });
@@ -87,6 +89,6 @@ export async function withLock<T>(
     await writeFile(holderFile, String(process.pid));
     return await work();
   } finally {
-    await rm(holderFile, { force: true }).finally(release);
+    await rm(holderFile, { force: true });
   }
 }

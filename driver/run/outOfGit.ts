@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempDisposableSync, readFileSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { appendLines } from '@prox-ops/operations/runtime/files/replaceFile';
@@ -101,10 +101,9 @@ function isIgnored(root: string, path: string): boolean | undefined {
   const question = ['check-ignore', '--quiet', '--no-index', '--', `./${path}`];
   let status = git(root, ...question);
   if (status === 128) {
-    const empty = mkdtempSync(join(tmpdir(), 'prox-ops-git-'));
-    git(empty, 'init', '--bare');
-    status = git(root, '--git-dir', empty, '--work-tree', '.', ...question);
-    rmSync(empty, { recursive: true, force: true });
+    using empty = mkdtempDisposableSync(join(tmpdir(), 'prox-ops-git-'));
+    git(empty.path, 'init', '--bare');
+    status = git(root, '--git-dir', empty.path, '--work-tree', '.', ...question);
   }
   return status === 0 || status === 1 ? status === 0 : undefined;
 }

@@ -34,12 +34,8 @@ export async function withStackFileLock<T>(path: string, edit: () => T | Promise
   const outer = held.getStore() ?? new Map<string, never>();
   if (outer.has(file)) return edit();
   const locked = async (): Promise<T> => {
-    const release = await lock(file, path);
-    try {
-      return await held.run(new Map([...outer, [file, { text: textOf(file) }]]), edit);
-    } finally {
-      await release();
-    }
+    await using _lock = await lock(file, path);
+    return await held.run(new Map([...outer, [file, { text: textOf(file) }]]), edit);
   };
   const turn = (queues.get(file) ?? Promise.resolve()).then(locked, locked);
   queues.set(file, turn);
@@ -71,7 +67,7 @@ export function isInCallback(): boolean {
   return ownersCallback.getStore()?.isRunning === true;
 }
 
-function lock(file: string, path: string): Promise<() => Promise<void>> {
+function lock(file: string, path: string): Promise<AsyncDisposable> {
   const giveUpAt = performance.now() + LONGEST_WAIT;
   return acquireLock(file, () => {
     if (performance.now() < giveUpAt) return;

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { createReadStream, mkdtempSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createReadStream, mkdtempDisposableSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -80,15 +80,14 @@ export class Registry {
   }
 
   private async store(type: string, write: (file: string) => unknown): Promise<Blob> {
-    const scratch = mkdtempSync(join(this.folder, 'new-'));
-    const file = join(scratch, 'blob');
+    using scratch = mkdtempDisposableSync(join(this.folder, 'new-'));
+    const file = join(scratch.path, 'blob');
     await write(file);
     const hash = createHash('sha256');
     await pipeline(createReadStream(file), hash);
     const digest = `sha256:${hash.digest('hex')}`;
     const blob = { mediaType: `application/vnd.oci.image.${type}`, digest, size: statSync(file).size };
     renameSync(file, join(this.folder, digest));
-    rmSync(scratch, { recursive: true });
     this.blobs.set(digest, blob);
     return blob;
   }

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
@@ -19,8 +19,8 @@ export async function validateConfiguration(
   directory: string,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const temporary = await mkdtemp(join(directory, 'validate-'));
-  const file = join(temporary, 'machine.yaml');
+  await using temporary = await mkdtempDisposable(join(directory, 'validate-'));
+  const file = join(temporary.path, 'machine.yaml');
   try {
     await writeFile(file, text, { mode: 0o600 });
     const { stderr } = await run(talosctl, ['validate', '--mode', 'cloud', '--config', file], { signal });
@@ -31,8 +31,6 @@ export async function validateConfiguration(
   } catch (error) {
     const { stderr, name } = error as Error & { stderr?: string };
     if (name === 'AbortError' || stderr === undefined) throw error;
-    throw new ConfigurationRefused(stderr.trim().replaceAll(temporary, ''));
-  } finally {
-    await rm(temporary, { recursive: true, force: true });
+    throw new ConfigurationRefused(stderr.trim().replaceAll(temporary.path, ''));
   }
 }

@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { uniqBy } from 'es-toolkit/array/uniqBy';
@@ -54,13 +54,10 @@ export async function probeLocks(place: CliPlace, name: string): Promise<StackLo
 async function askForLock(place: CliPlace, name: string): Promise<void> {
   const stack = `organization/${projectName(place.directory) ?? 'prox-ops'}/${name}`;
   const environment = { ...forOtherFolder(place), ...WITHOUT_ACCESS };
-  const directory = await mkdtemp(join(tmpdir(), 'prox-ops-probe-'));
-  try {
-    await writeFile(join(directory, 'Pulumi.yaml'), `name: ${OTHER_PROJECT}\nruntime: none\n`);
-    await callPulumi({ directory, environment, leavesState: true }, ['up', '-y', ...WITHOUT_EFFECT, '--stack', stack]);
-  } finally {
-    await rm(directory, { recursive: true, force: true });
-  }
+  await using scratch = await mkdtempDisposable(join(tmpdir(), 'prox-ops-probe-'));
+  const directory = scratch.path;
+  await writeFile(join(directory, 'Pulumi.yaml'), `name: ${OTHER_PROJECT}\nruntime: none\n`);
+  await callPulumi({ directory, environment, leavesState: true }, ['up', '-y', ...WITHOUT_EFFECT, '--stack', stack]);
 }
 
 /** The project's backend and variables. Both may name a file with a key or a CA, relative to the project. */

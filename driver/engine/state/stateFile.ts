@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtempDisposable, readdir, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
@@ -16,6 +16,7 @@ export async function requireCurrentLayout(files: BackendFiles): Promise<void> {
   if (/^version: *[1-9]/m.test((await files.read(LAYOUT)) ?? '')) return;
   throw new Blocked(
     `The state has the layout of Pulumi before 3.61: ${LAYOUT} does not have version 1. ` +
+      'Only a Pulumi CLI up to 3.274.1 can convert it. ' +
       `Next: ${withPulumi('pulumi state upgrade')}`,
   );
 }
@@ -25,27 +26,22 @@ export async function requireCurrentLayout(files: BackendFiles): Promise<void> {
  * refuses to when another one exists. So the CLI encrypts the state for a temporary backend, and its file is copied.
  */
 export async function writeState(files: BackendFiles, stack: Stack, state: Deployment): Promise<void> {
-  const root = await mkdtemp(join(tmpdir(), 'prox-ops-state-'));
-  try {
-    const { name: project } = await stack.workspace.projectSettings();
-    const folder = `.pulumi/stacks/${project}`;
-    // The CLI imports only into a stack that exists.
-    const empty = { [LAYOUT]: 'version: 1\n', [`${folder}/${stack.name}.json`]: '{"version":3,"checkpoint":{}}' };
-    for (const [path, content] of Object.entries(empty)) {
-      await mkdir(dirname(join(root, path)), { recursive: true });
-      await writeFile(join(root, path), content);
-    }
-    await importState(stack, state, { PULUMI_BACKEND_URL: `file://${root}?metadata=skip` });
-    // The user may have switched on compression, which adds .gz to the name.
-    const names = await readdir(join(root, folder));
-    for (const name of names.filter((one) => !one.endsWith('.bak')))
-      await files.write(`${folder}/${name}`, await readFile(join(root, folder, name)));
-    // With a state from before that switch, Pulumi would read the old one whenever a listing fails, and prox-ops always.
-    const outdated = COMPRESSIONS.map((ending) => `${stack.name}.json${ending}`).filter(
-      (name) => !names.includes(name),
-    );
-    for (const path of await files.list(folder)) if (outdated.includes(basename(path))) await files.remove(path);
-  } finally {
-    await rm(root, { recursive: true, force: true });
+  await using backend = await mkdtempDisposable(join(tmpdir(), 'prox-ops-state-'));
+  const root = backend.path;
+  const { name: project } = await stack.workspace.projectSettings();
+  const folder = `.pulumi/stacks/${project}`;
+  // The CLI imports only into a stack that exists.
+  const empty = { [LAYOUT]: 'version: 1\n', [`${folder}/${stack.name}.json`]: '{"version":3,"checkpoint":{}}' };
+  for (const [path, content] of Object.entries(empty)) {
+    await mkdir(dirname(join(root, path)), { recursive: true });
+    await writeFile(join(root, path), content);
   }
+  await importState(stack, state, { PULUMI_BACKEND_URL: `file://${root}?metadata=skip` });
+  // The user may have switched on compression, which adds .gz to the name.
+  const names = await readdir(join(root, folder));
+  for (const name of names.filter((one) => !one.endsWith('.bak')))
+    await files.write(`${folder}/${name}`, await readFile(join(root, folder, name)));
+  // With a state from before that switch, Pulumi would read the old one whenever a listing fails, and prox-ops always.
+  const outdated = COMPRESSIONS.map((ending) => `${stack.name}.json${ending}`).filter((name) => !names.includes(name));
+  for (const path of await files.list(folder)) if (outdated.includes(basename(path))) await files.remove(path);
 }

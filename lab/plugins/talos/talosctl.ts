@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -37,7 +37,8 @@ export class Talosctl {
     files: Record<string, string>,
     operation: (directory: string, path: (argument: string) => string) => Promise<string>,
   ): Promise<string> {
-    const directory = await mkdtemp(join(tmpdir(), 'talos-plugin-'));
+    await using scratch = await mkdtempDisposable(join(tmpdir(), 'talos-plugin-'));
+    const directory = scratch.path;
     const path = (argument: string): string =>
       argument.replace(/\{([\w-]+)\}/, (_, name: string) => join(directory, name));
     await this.enter();
@@ -47,7 +48,6 @@ export class Talosctl {
       return await operation(directory, path);
     } finally {
       this.leave();
-      await rm(directory, { recursive: true, force: true });
     }
   }
 

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -44,15 +44,11 @@ export async function withProjectAt<T>(
   await stackFileAt(project, revision);
   const paths = await git(project.directory, 'rev-parse', '--show-toplevel', '--show-prefix');
   const [root = '', prefix = ''] = paths.split('\n');
-  const folder = await mkdtemp(join(tmpdir(), 'prox-ops-commit-'));
-  try {
-    const [index, files] = [{ GIT_INDEX_FILE: join(folder, 'index') }, join(folder, 'files/')];
-    await gitWith(index, root, ['read-tree', revision]);
-    await gitWith(index, root, ['checkout-index', '--all', `--prefix=${files}`]);
-    return await use(join(files, prefix, basename(project.stackFile)));
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'prox-ops-commit-'));
+  const [index, files] = [{ GIT_INDEX_FILE: join(folder.path, 'index') }, join(folder.path, 'files/')];
+  await gitWith(index, root, ['read-tree', revision]);
+  await gitWith(index, root, ['checkout-index', '--all', `--prefix=${files}`]);
+  return await use(join(files, prefix, basename(project.stackFile)));
 }
 
 /** Reads the stack file of a commit. @throws CommandError if git does not have it. */

@@ -1,3 +1,4 @@
+import '@prox-ops/operations/runtime/requireNode';
 import { join } from 'node:path';
 import { RunError } from '@pulumi/pulumi';
 import { Cluster } from './components/index';

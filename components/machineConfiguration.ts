@@ -76,7 +76,6 @@ export function nextSchematic({ node, templates }: TalosNodeArgs): pulumi.Output
 /** A node's machine configuration, validated by talosctl. Secret. All changes of the node must depend on it. */
 export function machineConfiguration(args: TalosNodeArgs, parent: pulumi.Resource): pulumi.Output<string> {
   const { config, endpoint, node, secrets, talos: provider } = args;
-  // Secret first. When this throws, Node 20 walks every path to each later promise, and each output multiplies the paths.
   const inputs = pulumi.secret(pulumi.all([secrets.machineSecrets, nextSchematic(args)]));
   return inputs.apply(async ([machineSecrets, schematic]) => {
     // An update of only other resources may run before the secrets exist (prox-ops adopt). No node changes in it.

@@ -1,3 +1,4 @@
+import '@prox-ops/operations/runtime/requireNode';
 import { PolicyPack } from '@pulumi/policy';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { isTargeted } from '../config/run/narrowing';

@@ -7,10 +7,10 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { installedRenovate } from './renovate/install';
-import { nodeFor } from './support/nodePrograms';
+import { NODE_OF_RENOVATE, pinnedNode } from './support/nodePrograms';
 
 const home = installedRenovate();
 const args = ['--require', 'tsx/cjs', join(__dirname, 'renovate/main.ts'), home];
-const { status, error } = spawnSync(nodeFor(home, 'renovate'), args, { stdio: 'inherit', timeout: 900_000 });
+const { status, error } = spawnSync(pinnedNode(NODE_OF_RENOVATE), args, { stdio: 'inherit', timeout: 900_000 });
 if (error) throw error;
 process.exitCode = status ?? 1;

@@ -35,7 +35,7 @@ export function cronProblem(cron: string): string | undefined {
 
 export function isTimeZone(timeZone: string): boolean {
   try {
-    // Only some releases of Node accept an offset.
+    // Node also accepts an offset, which would not follow daylight saving time.
     return /^[a-z]/i.test(new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone);
   } catch {
     return false;

@@ -1,10 +1,11 @@
 #!/usr/bin/env node
 'use strict';
+require('@prox-ops/operations/runtime/requireNode');
 const { enableCompileCache } = require('node:module');
 const { join } = require('node:path');
 const { defaultCacheDirectory } = require('../../build/tools/locations.js');
 
-// From version 22 on, Node keeps compiled code for the next start, here and in the programs that Pulumi starts.
+// Node keeps compiled code for the next start, here and in the programs that Pulumi starts.
 process.env.NODE_COMPILE_CACHE ??= join(defaultCacheDirectory(), 'compiled');
-enableCompileCache?.(process.env.NODE_COMPILE_CACHE);
+enableCompileCache(process.env.NODE_COMPILE_CACHE);
 require('../../build/driver/cli/main.js');

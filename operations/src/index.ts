@@ -1,3 +1,5 @@
+import './runtime/requireNode.js';
+
 // The states of existing clusters call these by name, with the arguments that they have now. Never rename or remove one.
 export { dataDiskProvider, dataDiskSizeProvider } from './lifecycle/dataDiskProviders.js';
 export { identityProvider, lifecycleProvider } from './lifecycle/providers.js';

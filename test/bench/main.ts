@@ -42,10 +42,7 @@ async function main(names: string[]): Promise<void> {
   }
 }
 
-/**
- * Exits explicitly once all output is written. With both ends of a TLS connection in one process, Node 20 can hang when it
- * exits normally.
- */
+/** Exits once all output is written, also if a failed topic has left a server running. */
 function end(code: number): void {
   process.stdout.write('', () => {
     process.exit(code);

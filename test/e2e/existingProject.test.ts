@@ -27,7 +27,6 @@ describe("prox-ops in a project from Pulumi's TypeScript template", () => {
   let lines: string[];
 
   function start(...command: string[]) {
-    // The template's newest @pulumi/pulumi needs a newer Node, too.
     const PATH = pathWithNpm(NPM_12, engine.lab.processEnvironment().PATH);
     const unset = [...STATE, ...PROXMOX].flatMap((name) => ['-u', name]);
     return engine.start('env', ['-C', folder, ...unset, ...command], { PATH });

@@ -44,7 +44,6 @@ describe('the state in an S3 bucket', () => {
   const children = new Set<ChildProcess>();
 
   before(async () => {
-    process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
     root = mkdtempSync(join(tmpdir(), 'prox-ops-backend-'));
     const tools = await ensureTools(['pulumi', 'versitygw']);
     const host = testAddress(BASE, '0.1');

@@ -12,7 +12,7 @@ import { REPOSITORY } from '../support/stack-files';
 import { temporaryFolder } from '../tools/fakes';
 
 /** With allow-git=root, 11.12 refuses every package from Git. Without it, 12 does. */
-const VERSIONS = ['10.9.4', '11.12.1', '11.19.1', NPM_12];
+const VERSIONS = ['11.12.1', '11.19.1', NPM_12];
 
 const ALLOW_GIT = /if npm config .*/.exec(section('updating.md', 'Package managers'))![0];
 const README = /^mkdir home [^`]+/m.exec(readPage('../README.md'))![0].replace('\n', `\n${ALLOW_GIT}\n`);

@@ -1,15 +1,12 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
-import { satisfies } from 'semver';
 import { defaultCacheDirectory } from '../../tools/locations';
 
 /** conda-forge and npm both have the versions that are pinned here. */
 const NODE = '26.10.0';
-/** For a program that does not support the machine's own Node. Renovate supports only one major release. */
-const NODES = [NODE, '24.16.0'];
-/** Of the oldest minor release that package.json allows. */
-const OLDEST_NODE = '20.19.6';
+/** Renovate supports only this major release. */
+export const NODE_OF_RENOVATE = '24.16.0';
 export const NPM_INSTALL = [
   'install',
   '--no-package-lock',
@@ -21,27 +18,15 @@ export const NPM_INSTALL = [
 
 export const NPM_12 = '12.2.3';
 
-/** @returns a PATH with this npm, on a Node that it supports. */
+/** @returns a PATH with this npm. */
 export function pathWithNpm(version: string, rest = process.env.PATH): string {
   const folder = cached(`npm-${version}`, (draft) => {
     install('npm', [...NPM_INSTALL, '--prefix', draft, `npm@${version}`], draft);
   });
-  return [join(folder, 'node_modules/.bin'), dirname(nodeFor(folder, 'npm')), rest].join(delimiter);
+  return [join(folder, 'node_modules/.bin'), dirname(process.execPath), rest].join(delimiter);
 }
 
-/** @returns a Node that the program in `home` supports: the running one, conda-forge's, or without micromamba that of npm. */
-export function nodeFor(home: string, program: string): string {
-  const { engines } = JSON.parse(readFileSync(join(home, 'node_modules', program, 'package.json'), 'utf8'));
-  if (satisfies(process.version, engines.node)) return process.execPath;
-  const version = NODES.find((one) => satisfies(one, engines.node));
-  if (!version) throw new Error(`${program} requires Node ${engines.node}. Add one to NODES in ${__filename}.`);
-  return pinnedNode(version);
-}
-
-export function oldestNode(): string {
-  return pinnedNode(OLDEST_NODE);
-}
-
+/** @returns conda-forge's Node, or without micromamba that of npm. */
 export function pinnedNode(version = NODE): string {
   if (spawnSync('micromamba', ['--version']).status === 0) {
     const create = [

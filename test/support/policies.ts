@@ -65,7 +65,7 @@ export async function runPolicies(
   config: Record<string, object> = {},
 ): Promise<PolicyResult> {
   const configured = policies.map((policy) => withConfig(mutated(policy), config[policy.name] ?? {}));
-  // Not `promisify`: the SDK's functions also return a promise, and Node 24 warns of that at each call.
+  // Not `promisify`: the SDK's functions also return a promise, and Node warns of that at each call.
   const ask = (make: MakeRpc, request: unknown) =>
     new Promise<AnalyzeResponse>((resolve, reject) => {
       const rpc = make('prox-ops', '0', 'mandatory', configured);

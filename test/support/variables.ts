@@ -1,6 +1,6 @@
 /**
  * Returns a function that restores the environment variables. A copy must not stay in `process.env`: its changes do not
- * reach the process, so Node 24 would start programs without them.
+ * reach the process, so Node would start programs without them.
  */
 export function savedVariables(): () => void {
   const { env } = process;

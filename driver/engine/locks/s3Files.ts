@@ -177,7 +177,5 @@ type Sdk = typeof import('@aws-sdk/client-s3');
 
 /** Loaded on demand: most commands never read a lock in S3. */
 function sdk(): Promise<Sdk> {
-  // Suppresses the SDK's notice about future Node releases.
-  process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
   return import('@aws-sdk/client-s3');
 }

@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import zlib from 'node:zlib';
+import { gunzipSync, zstdDecompressSync } from 'node:zlib';
 import { z } from 'zod';
 import { limited } from '@prox-ops/operations/clients/answerSize';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
@@ -65,12 +65,11 @@ export async function updatesAfter(project: Project, after = ''): Promise<PastUp
 /** An update has the settings of the stack file, which may have 1 MiB. A larger one counts as damaged. */
 const UNPACKED = { maxOutputLength: 16 * MIB };
 
-/** Pulumi compresses its files if it is asked to. Node reads zstd since 22.15. */
+/** Pulumi compresses its files if it is asked to. */
 async function textOf(files: BackendFiles, path: string): Promise<string | undefined> {
   if (path.endsWith('.json')) return files.read(path);
-  const { gunzipSync, zstdDecompressSync } = zlib as typeof zlib & { zstdDecompressSync?: typeof zlib.gunzipSync };
   const bytes = await buffer(limited(Readable.from(files.readStream(path))));
-  return orUndefined(() => (path.endsWith('.gz') ? gunzipSync : zstdDecompressSync)?.(bytes, UNPACKED).toString());
+  return orUndefined(() => (path.endsWith('.gz') ? gunzipSync : zstdDecompressSync)(bytes, UNPACKED).toString());
 }
 
 /** Without a message, Pulumi takes the title of the last commit. */

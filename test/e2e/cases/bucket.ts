@@ -33,8 +33,6 @@ export function buildInBucket(engine: EngineLab): void {
   let trusted: string;
 
   before(async () => {
-    process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
-
     await startServers();
     client = clientFor(secure, ADMINISTRATOR);
     await client.send(new s3.CreateBucketCommand({ Bucket: BUCKET }));

@@ -77,7 +77,7 @@ describe('prox-ops lab process', () => {
     assert.match(second.err, new RegExp(`already running: process ${pid} `));
     const other = await up('--base', BASE, '--name', 'other');
     assert.equal(other.exitCode, EXIT.occupied);
-    // Node 24 names its process after the main thread.
+    // Node names its process after the main thread.
     const name = readFileSync(`/proc/${pid}/comm`, 'utf8').trim();
     assert.match(other.err, new RegExp(`process ${pid} \\(${name}\\) uses 127\\.${BASE}\\.0\\.1:7443`));
     assert.equal(labState(directoryOf('other')).state, 'absent');

@@ -114,7 +114,7 @@ export function linkTarget(path: string): string {
   }
 }
 
-/** After a stat of a pipe without `bigint`, Node's `require` follows no symbolic link. */
+/** After a stat of a pipe without `bigint`, `require` of Node 26.0 follows no symbolic link. */
 function statusOf(path: string): fs.BigIntStats | undefined {
   return fs.statSync(path, { bigint: true, throwIfNoEntry: false });
 }

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createServer, get, type Server } from 'node:https';
 import { type AddressInfo, connect } from 'node:net';
-import type { Duplex } from 'node:stream';
-import { getCACertificates, setDefaultCACertificates } from 'node:tls';
-import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { type Duplex, pipeline } from 'node:stream';
+import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { repositoryFrom } from '../../../driver/features/automation/ci/github';
 import { factoryList } from '../../../driver/plan/rules/unknownReleases';
 import { send } from '../../../driver/show/notify/send';
@@ -23,7 +23,6 @@ describe('requests behind a proxy', () => {
   const folder = temporaryFolder();
   const trusted = getCACertificates();
   const proxy = localServer((_, response) => response.end('plain'));
-  const sockets: Duplex[] = [];
   let server: Server;
   let site: string;
   let tunnels: number;
@@ -44,8 +43,7 @@ describe('requests behind a proxy', () => {
     proxy.server.on('connect', (_, client: Duplex) => {
       tunnels++;
       const target = connect(port, '127.0.0.1', () => client.write('HTTP/1.1 200 OK\r\n\r\n'));
-      for (const socket of [client, target]) sockets.push(socket.on('error', () => undefined));
-      client.pipe(target).pipe(client);
+      pipeline(client, target, client, () => client.destroy());
     });
   });
 
@@ -61,10 +59,7 @@ describe('requests behind a proxy', () => {
     process.env.HTTPS_PROXY = proxy.url;
   });
 
-  afterEach(() => {
-    restore();
-    for (const socket of sockets.splice(0)) socket.destroy();
-  });
+  afterEach(() => restore());
 
   it('reach the notification service, GitHub and the image factory through it', async () => {
     await send(`${site}/topic`, {}, { timeout: 60_000, longestPause: 0, signal: new AbortController().signal });

@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { isEmptied, isLost } from '@prox-ops/operations/runtime/files/fileProblems';
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { parseDocument } from 'yaml';
 import { namedBackend, projectBackend, requireBackend, shownBackend } from '../../engine/project/backend';
@@ -36,6 +37,9 @@ export async function checkFolder(project: Project, archive: Archive, environmen
   }
   const variables = { ...environment };
   useSavedAccess(directory, stackName, variables);
+  const { passphrase } = savedAccess(directory, stackName);
+  if (variables.PULUMI_CONFIG_PASSPHRASE_FILE === passphrase && isEmptied(passphrase))
+    delete variables.PULUMI_CONFIG_PASSPHRASE_FILE;
   const [own, saved] = [await passphraseIn(variables, directory), archive.access.passphrase];
   if (own !== undefined && saved !== undefined && own.trim() !== saved.trim())
     throw otherCluster(
@@ -78,7 +82,7 @@ export function writeProject(
   };
   const write = (path: string, content: string | Buffer, executable = false): void => {
     folder(dirname(path));
-    if (!existsSync(path)) created.push(path);
+    if (isLost(path)) created.push(path);
     replaceFile(path, content, { mode: executable ? 0o700 : 0o600 });
   };
   const restore = (file: ProjectFile): string[] => {
@@ -122,8 +126,8 @@ export function writeProject(
     useOrganization(name, directory);
     write(saved.backend, backendText(requireBackend(directory).url));
   }
-  if (!existsSync(saved.token)) write(saved.token, `${token}\n`);
-  if (!existsSync(saved.passphrase)) write(saved.passphrase, `${access.passphrase ?? ''}\n`);
+  if (isLost(saved.token)) write(saved.token, `${token}\n`);
+  if (isLost(saved.passphrase)) write(saved.passphrase, `${access.passphrase ?? ''}\n`);
   const undo = (): void => {
     undoPrivateFolder();
     for (const path of created) rmSync(path, { recursive: true, force: true });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseDocument } from 'yaml';
+import { projectName } from '../../../driver/engine/project/backend';
 import { savedAccess } from '../../../config/run/savedAccess';
 import { readCertificate } from '../../../driver/features/init/certificate';
 import { SHORT_WATCH } from '../../../lab/inventory/project';
@@ -80,6 +81,16 @@ export function testPlainPulumi(engine: EngineLab, project: () => string): void 
       await shell(`${PROX_OPS} health && ${PROX_OPS} kubeconfig home.yaml`);
       const subnets = await shell('kubectl --kubeconfig home.yaml get nodes -o jsonpath={..podCIDRs}');
       assert.match(subnets, /"10\.42\.\d+\.0\/24","fd00:42:/);
+    });
+
+    it('refuses a state of a newer format, and does not write its own version into it', async () => {
+      const file = join(savedAccess(folder, 'home').state, '.pulumi/stacks', projectName(folder)!, 'home.json');
+      const before = readFileSync(file, 'utf8');
+      writeFileSync(file, before.replace(/"stateVersion":\d+/, '"stateVersion":1000'));
+      const output = await shell(`eval "$(${PROX_OPS} env)"; ! pulumi up --yes --skip-preview`);
+      assert.match(output, /The state is from a newer release of prox-ops/);
+      assert.match(readFileSync(file, 'utf8'), /"stateVersion":1000/);
+      writeFileSync(file, before);
     });
 
     it('still manages the cluster after git clean', async () => {

@@ -19,7 +19,7 @@ RUN mkdir /opt/prox-ops && cp -R --parents --target-directory=/opt/prox-ops \
   config/schemas/stack.schema.json config/schemas/versions.schema.json \
   driver/bin/prox-ops-project driver/bin/prox-ops.js driver/bin/shell/pulumi \
   driver/package.json operations/package.json sdks/talos/package.json \
-  policies/PulumiPolicy.yaml policies/config.json policies/package.json \
+  policies/PulumiPolicy.yaml policies/config.json policies/package.json policies/run \
   tools/talosctl/go.mod tools/talosctl/go.sum
 WORKDIR /opt/prox-ops
 # TypeScript is also an optional package of Pulumi. The clone's .npmrc may name a registry, and its token.

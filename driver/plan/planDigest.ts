@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { ResourceChange } from '../engine/pulumi/changes';
-import { OWN_PACK } from '../engine/policyPacks/policyPacks';
+import { root } from '../../tools/locations';
 import { VM_TYPE } from '../engine/state/state';
 import { ProgramFiles } from '../stack/programFiles';
 import { patchFilesOf, stackFileOf } from '../stack/stackFile';
@@ -30,8 +30,7 @@ export function planDigest(stack: Stack): string {
 export function programDigest(stack: ReadableStack): string {
   const { workDir } = stack.workspace;
   const hash = createHash('sha256');
-  const checkout = dirname(OWN_PACK);
-  for (const path of PROGRAM) addTree(hash, resolve(checkout, path));
+  for (const path of PROGRAM) addTree(hash, resolve(root(), path));
   const program = new ProgramFiles(workDir);
   program.addPacks(stackFileOf(stack));
   const code = program.code.map(({ real }) => real);

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { secretFile, type SecretFile } from '@prox-ops/operations/clients/secretFile';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { keptFile } from '../../../config/reading/keptFiles';
@@ -68,7 +68,7 @@ export async function withPackConfigs<T>(
 
 /** The config.json of a pack, if it has one. */
 function packConfig(pack: string): Mapping {
-  const path = join(pack, 'config.json');
+  const path = join(pack === OWN_PACK ? dirname(pack) : pack, 'config.json');
   if (!existsSync(path)) return {};
   const text = orFail(Unreadable, () => readSavedText(path, 'a JSON file'), `${path}: `);
   const config = orUndefined((): unknown => JSON.parse(text.trim() || '{}'));

@@ -5,8 +5,8 @@ import type { RunLog } from '../../run/runLog';
 import { missingPacks, usersPacks } from '../../stack/usersPacks';
 import { findProject } from '../project/project';
 
-/** Our own policy pack. */
-export const OWN_PACK = join(root(), 'policies');
+/** Our own policy pack. It is a program, and not a folder, so that Pulumi loads no compiler for it. */
+export const OWN_PACK = join(root(), 'policies/run');
 
 /** Days. The policies can be skipped for at most this long. */
 const LONGEST_SKIP = 30;

@@ -56,7 +56,7 @@ export function testFirstPolicies(engine: EngineLab): void {
     // The commands above have created the stack.
     it('say nothing about unknown values in a plain preview', async () => {
       const pack = join(REPOSITORY, 'policies');
-      const flags = ['--policy-pack', pack, '--policy-pack-config', join(pack, 'config.json')];
+      const flags = ['--policy-pack', join(pack, 'run'), '--policy-pack-config', join(pack, 'config.json')];
       const { code, output } = await engine.pulumi(['preview', ...flags]);
       assert.equal(code, 0, output);
       assert.match(output, /prox-ops@v/);

@@ -69,12 +69,13 @@ describe('the life of a cluster with the installed package', () => {
     mkdirSync(folder);
   }
 
-  /** Enters a new folder in which only `npm install` has run. */
+  /** Enters a new folder in which only `npm init` and `npm install` have run. */
   function moveInstallation(name: string): void {
     const from = folder;
     enter(name);
-    for (const file of ['node_modules', 'package.json', 'package-lock.json'])
-      renameSync(join(from, file), join(folder, file));
+    for (const file of ['node_modules', 'package-lock.json']) renameSync(join(from, file), join(folder, file));
+    const { dependencies } = JSON.parse(readFileSync(join(from, 'package.json'), 'utf8'));
+    writeFileSync(join(folder, 'package.json'), JSON.stringify({ type: 'commonjs', dependencies }));
   }
 
   async function assertProject(stack: string): Promise<void> {
@@ -84,6 +85,7 @@ describe('the life of a cluster with the installed package', () => {
       (await run('git', 'ls-files', '--others', '--exclude-standard')).split('\n'),
       [...PROJECT, stackFile].sort(),
     );
+    assert.equal(JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).type, 'module');
     const text = [stackFile, 'index.ts'].map((name) => readFileSync(join(folder, name), 'utf8')).join('');
     assert.match(text, /^# yaml-language-server: \$schema=/m);
     for (const [file] of text.matchAll(/[\w./-]+\.(md|schema\.json)/g)) assert.ok(existsSync(join(folder, file)), file);

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { isDeepStrictEqual } from 'node:util';
 import { meantKeys, problemsOf } from './rules/issues';
-import { dropRemovedKeys } from '@prox-ops/operations/migrations/stackFile';
+import { takeRemovedKeys } from '@prox-ops/operations/migrations/stackFile';
 import { NO_PROXMOX, NO_ROLES } from './nodes/metal';
 import { ConfigError, Problem } from './problem';
 import { expandPatches, type ExpandedStackFile } from './reading/expand';
@@ -51,8 +51,10 @@ export function inspectConfig(typed: Raw, directory?: string, options: Options =
   const { decrypted = false, runsSops = decrypted } = options;
   const raw = cleanStack(typed);
   inheritFromRoles(raw);
-  const removed = dropRemovedKeys(raw).map(({ at, advice }) => new Problem(at, 'no such key', 'a removed key', advice));
-  const surprises = [...removed, ...surprisingDefaults(raw)];
+  const removed = takeRemovedKeys(raw);
+  const asProblems = (keys: typeof removed.refused): Problem[] =>
+    keys.map(({ at, advice }) => new Problem(at, 'no such key', 'a removed key', advice));
+  const surprises = [...asProblems(removed.harmless), ...surprisingDefaults(raw)];
   const isCopy = addDefaults(raw);
   const patches = expandPatches(raw, directory, runsSops);
   const wasEncrypted = (at: PropertyKey[]): boolean => decrypted || decryptedValues().has(String(valueAt(raw, at)));
@@ -64,7 +66,7 @@ export function inspectConfig(typed: Raw, directory?: string, options: Options =
   return {
     ...patches,
     ...found,
-    problems: [...patches.problems, ...problems],
+    problems: [...asProblems(removed.refused), ...patches.problems, ...problems],
     doubts: [...patches.doubts, ...surprises],
   };
 }

@@ -81,12 +81,14 @@ export const rollout = z
     expendableVolumes: z
       .array(
         form(
-          /^([a-z0-9*][a-z0-9*-]*(\/[a-z0-9*][a-z0-9*.-]*|:\/.+)|(storageClass|persistentVolume):[a-z0-9*][a-z0-9*.-]*|snapshot:[\w-]+\/[\w-]+|(emptyDir|vmSnapshot|oneHost|disk):[\w*][\w*./:-]*)$/,
+          /^([a-z0-9*][a-z0-9*-]*(\/[a-z0-9*][a-z0-9*.-]*|:\/.+)|(storageClass|persistentVolume):[a-z0-9*][a-z0-9*.-]*|snapshot:[\w-]+\/[\w-]+|(emptyDir|vmSnapshot|oneHost|disk):[\w*][\w*./:-]*)(@([0-9a-f]{8}|\*))?$/,
           'NAMESPACE/CLAIM, NAMESPACE:/PATH, storageClass:NAME, or the name that a blocker shows, with * for any text',
         ),
       )
       .default([])
-      .describe('Data that may be lost, by the name that its blocker shows, and LINSTOR snapshots that may be copied.'),
+      .describe(
+        'Data that may be lost, by the name and id that its blocker shows or by a pattern, and LINSTOR snapshots that may be copied.',
+      ),
     safeDrivers: z
       .array(form(/^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/, 'the name of a CSI driver, like disk.csi.example.com'))
       .default([])

@@ -3,8 +3,10 @@ import type { Preflight } from '@prox-ops/operations/preflight/findProblems';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import type { FindingCode } from '@prox-ops/operations/runtime/findings/findingCodes';
 import { isLoss } from '@prox-ops/operations/runtime/findings/loss';
+import { isBound, withoutId } from '@prox-ops/operations/runtime/findings/lossNames';
 import { named } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
+import type { StackConfig } from '../../config/schema';
 import { findingsOfPlan } from './drift/inTheWay';
 import { askPreflight } from './preflightReport';
 import type { PreflightPlan } from './preflightRequest';
@@ -22,7 +24,7 @@ const OTHER_LOSSES: Partial<Record<FindingCode, string>> = {
 
 /**
  * Notes for the planner what would be lost with each VM that it is free to keep. The preflight judges a trial plan for that,
- * so a node keeps its VM exactly if a loss would block its replacement. Changes nothing.
+ * so a node keeps its VM exactly if a loss would block its replacement, or needs the consent for one object. Changes nothing.
  * @param planOf plans these nodes, and keeps the VM of one with `wouldLose` if it can.
  */
 export async function withAvoidableLosses(
@@ -36,7 +38,8 @@ export async function withAvoidableLosses(
   if (!live) return given;
   // The preflight lets an unfinished node pass, but its method must not depend on where a run was interrupted.
   const { lease, ...inService } = live;
-  const judged = { ...context, snapshot: { ...context.snapshot, kubernetes: { value: inService } } };
+  const config = withoutSingleConsents(context.config);
+  const judged = { ...context, config, snapshot: { ...context.snapshot, kubernetes: { value: inService } } };
   const isInstalling = ({ name }: PlannedNode): boolean =>
     lease?.inProgress.some(({ node, installBoot }) => node === name && Boolean(installBoot)) === true;
   let nodes = given.map((node): PlannedNode => (isInstalling(node) ? { ...node, hasBegunInPlace: true } : node));
@@ -66,6 +69,16 @@ export async function withAvoidableLosses(
   }
 }
 
+/** A line from a blocker accepts a loss that could not be avoided. Only a pattern says that such data is worth nothing. */
+function withoutSingleConsents(config: StackConfig): StackConfig {
+  const { rollout } = config;
+  if (!rollout.expendableVolumes.some(isBound)) return config;
+  return {
+    ...config,
+    rollout: { ...rollout, expendableVolumes: rollout.expendableVolumes.filter((entry) => !isBound(entry)) },
+  };
+}
+
 function replacedIn({ nodes }: PreflightPlan): string[] {
   return nodes.filter(replacesVm).map(({ name }) => name);
 }
@@ -85,7 +98,7 @@ function namesOf({ code, node, object, lost = [object] }: Finding): string[] {
 }
 
 function inWords({ code, object, lost }: Finding): string {
-  const names = named((lost ?? []).map((name) => name.replace(/^oneHost:/, '')));
+  const names = named((lost ?? []).map((name) => withoutId(name).replace(/^oneHost:/, '')));
   if (code === 'volume-on-one-host') return `the only copy of ${names} on a second host`;
   if (code === 'last-copy' && lost) return `the data in ${names}`;
   return (code && OTHER_LOSSES[code]) ?? `the ${object}`;

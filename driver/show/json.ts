@@ -14,7 +14,7 @@ import type { NodeInProgress, RolloutLease } from '@prox-ops/operations/lease/le
 const OF_NODE_IN_PROGRESS = [
   ...(['node', 'step', 'vm', 'wantsNewVm', 'fault', 'undo', 'before', 'served', 'namePaths', 'memberships'] as const),
   ...(['savedBoot', 'installBoot', 'dataDisk', 'keeps', 'held', 'evacuated'] as const),
-  ...(['pools', 'places', 'longhornDisks'] as const),
+  ...(['pools', 'places', 'longhornDisks', 'givenUpMachine'] as const),
 ];
 
 type NodeInProgressJson = Pick<NodeInProgress, (typeof OF_NODE_IN_PROGRESS)[number]>;

@@ -28,7 +28,7 @@ export interface KubernetesSink {
   /** A copy of a volume on a node's disk, as its storage system reports it. */
   copy(key: string, copy: VolumeCopy | undefined): void;
   /** @param claim NAMESPACE/NAME of the claim that has this PersistentVolume. */
-  claim(volume: string, claim: string): void;
+  claim(volume: string, claim: string, uid?: string): void;
   /** The nodes that the rollout lease names. */
   lease(nodes: string[]): void;
 }

@@ -43,7 +43,7 @@ export class LastCopyRule {
     const goes = (copy: VolumeCopy): boolean => goesWithVm(copy, node, dataDiskKept);
     const left = new Set(all.filter((copy) => !goes(copy) && !copy.unique).map(({ volume }) => volume));
     const volumes = new Set(all.filter(goes).map(({ volume }) => volume));
-    return [...volumes].filter((volume) => !left.has(volume) && !this.consent.accepts(volume));
+    return [...volumes].filter((volume) => !left.has(volume) && !this.consent.accepts(volume, node));
   }
 
   /** @param judged false for changes by hand, and before the monitor was armed. */

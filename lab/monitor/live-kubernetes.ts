@@ -109,7 +109,7 @@ export class LiveKubernetes implements KubernetesSource {
         sink.copy(`volume ${nameOf(volume)}`, localCopy(volume));
         written.onVolume(volume);
         const { namespace, name } = volume.spec?.claimRef ?? {};
-        if (name !== undefined) sink.claim(nameOf(volume), `${namespace}/${name}`);
+        if (name !== undefined) sink.claim(nameOf(volume), `${namespace}/${name}`, volume.metadata?.uid);
       },
       gone: (volume) => {
         sink.copy(`volume ${nameOf(volume)}`, undefined);

@@ -196,7 +196,7 @@ export class SafetyMonitor {
 
   /**
    * Allows a loss that the stack file does not name. The operator announces this, never the driver.
-   * @param name as in `rollout.expendableVolumes`.
+   * @param name as in `rollout.expendableVolumes`, but without an id.
    */
   allowLoss(name: string): void {
     this.consent.allow(name);
@@ -227,10 +227,14 @@ export class SafetyMonitor {
       node: (name, status) => this.onNode(name, status),
       budget: (key, status) => this.evictions.onBudget(key, status, this.moment(), this.armed),
       pod: (key, labels) => this.evictions.onPod(key, labels),
-      claim: (volume, claim) => this.hosts.onClaim(volume, claim),
+      claim: (volume, claim, uid) => {
+        this.hosts.onClaim(volume, claim);
+        this.consent.onVolume(claim, uid);
+      },
       lease: (nodes) => {
         this.machineChanges.onLease(nodes);
         this.nextBoot.onLease(nodes);
+        this.consent.onLease(nodes);
       },
       copy: (key, copy) => {
         this.lastCopies.onCopy(key, copy, this.moment(), this.armed);
@@ -292,6 +296,7 @@ export class SafetyMonitor {
     if (this.armed && !byHand) this.checkAction(event);
     if (event.type === 'vm.deleted' && !byHand) this.checkContents(event);
     this.deletions.onEvent(event, !byHand && 'proxmoxTokenId' in this.options);
+    if (event.type === 'vm.created' && this.armed) this.consent.onNewVm(this.nodeName(event.name));
     this.joined.onEvent(event);
     this.hosts.onEvent(event);
     if (event.type === 'vm.deleted' && !event.template)

@@ -9,7 +9,9 @@ import type { DeletedVm } from './deletions.js';
 export function unnamedContents(node: string, { snapshots = [], disks = [] }: DeletedVm, consent: Consent): string[] {
   const dataDisks = disks.filter(({ copied, slot = '' }) => !copied && !consent.isScratch(slot));
   return [
-    ...snapshots.filter((name) => !consent.accepts(`vmSnapshot:${node}/${name}`)).map((name) => `snapshot ${name}`),
+    ...snapshots
+      .filter((name) => !consent.accepts(`vmSnapshot:${node}/${name}`, node))
+      .map((name) => `snapshot ${name}`),
     ...dataDisks.map(({ volid }) => `data disk ${volid}`),
   ].map((what) => `the VM of ${node} was deleted with its ${what}`);
 }

@@ -44,7 +44,7 @@ export async function inspectCommand(options: InspectOptions): Promise<ExitCode>
 }
 
 function outlookJson(outlook: Outlook): object {
-  const lost = outlook.lost.map(({ next, ...copy }) => ({ ...copy, remedy: next.text }));
+  const lost = outlook.lost.map(({ next, uid, machine, ...copy }) => ({ ...copy, remedy: next.text }));
   return { ...outlook, lost, ...publishedFindings([...outlook.blockers, ...outlook.warnings]) };
 }
 

@@ -4,9 +4,11 @@ import { readStorages, readVolumes, type VolumeRow } from '@prox-ops/operations/
 import type { Api } from '@prox-ops/operations/dataDisk/holder';
 import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findings/finding';
+import { boundName } from '@prox-ops/operations/runtime/findings/lossNames';
 import { named } from '@prox-ops/operations/runtime/words';
 import { type NodePlan, planCluster } from '../../../config/plan';
 import { valueAt } from '../../../config/reading/values';
+import { NODE_READY_TYPE } from '../../engine/state/state';
 import { lastVm } from '../../engine/vms/appliedVm';
 import { command, inSequence, onHost, person } from '@prox-ops/operations/runtime/findings/ways';
 import { GIB } from '@prox-ops/operations/runtime/sizes';
@@ -37,11 +39,15 @@ export async function strandedDiskFindings(
     if (!next?.dataDisks.length || !isHostOnline(site, next.host)) continue;
     const vm = lastVm(state, name);
     const oldVmId = Number(vm['vmId'] ?? vmId);
+    const joinedAt = state.ofNode(name).find(({ type }) => type === NODE_READY_TYPE)?.created;
+    // Proxmox gives the name of a deleted volume to the next one, so the VM that had it is part of the id.
+    const lossName = (...disk: (string | number | undefined)[]): string =>
+      boundName(`disk:${name}`, vmHost, joinedAt, ...disk);
     const { shared, unread } = await sharedVolumes(api, next.host);
     // Without a sign that the VM had a disk there, a storage that was lost with the host must not block the repair.
     const ownedOn = Object.keys(state.dataVolumes(name)).length === 0 ? furtherStorages(state, name) : [];
     const hidden = ownedOn.filter((storage) => unread !== 'all' && unread.includes(storage));
-    if (hidden.length > 0) findings.push(hiddenDisk(next, hidden));
+    if (hidden.length > 0) findings.push(hiddenDisk(next, hidden, lossName(...hidden)));
     else if (unread === 'all' || unread.length > 0)
       findings.push(unknownDisks(next, unread, `/root/${vmHost}/qemu-server/${oldVmId}.conf`));
     // The ids of the lost VMs are free now, but their successors need them.
@@ -49,9 +55,11 @@ export async function strandedDiskFindings(
     const taken = [...needed, ...[...site.guests, ...shared].map(({ vmid }) => vmid)];
     const [system] = [vm['disks']].flat();
     const owned = shared.filter(({ vmid, size = 0 }) => vmid === oldVmId && size >= GIB);
-    for (const { volid: volume, size } of withoutSystemDisk(owned, system)) {
+    for (const { volid: volume, size, ctime } of withoutSystemDisk(owned, system)) {
       while (taken.includes(spareId)) spareId++;
-      findings.push(stranded(next, { volume, size, owner: oldVmId, lostHost: vmHost }, spareId++));
+      findings.push(
+        stranded(next, { volume, size, owner: oldVmId, lostHost: vmHost, lost: lossName(volume, ctime) }, spareId++),
+      );
     }
   }
   return findings;
@@ -79,13 +87,13 @@ async function sharedVolumes(api: Api, host: string): Promise<SharedVolumes> {
   };
 }
 
-function hiddenDisk({ name, host }: NodePlan, storages: string[]): Finding {
+function hiddenDisk({ name, host }: NodePlan, storages: string[], lost: string): Finding {
   return blocker('data-disk-stranded', {
     node: name,
     object: storages.join(', '),
     message: `${name} would start with an empty data disk, although its own may still exist on ${named(storages)}, which ${host} cannot list.`,
     next: person(`Make that storage available on ${host}, and plan again.`),
-    lost: [`disk:${name}`],
+    lost: [lost],
   });
 }
 
@@ -115,10 +123,12 @@ interface Stranded {
   size: number | undefined;
   owner: number;
   lostHost: string;
+  /** The name that accepts its loss. */
+  lost: string;
 }
 
 /** Proxmox renames a volume only between two VMs, and the node's next VM needs the id of the owner. */
-function stranded(node: NodePlan, { volume, size, owner, lostHost }: Stranded, spareId: number): Finding {
+function stranded(node: NodePlan, { volume, size, owner, lostHost, lost }: Stranded, spareId: number): Finding {
   const { name, host, dataDisks, vmName = name } = node;
   const key = keyOf(dataDisks.find((disk) => disk.size * GIB === size) ?? dataDisks[0]!);
   const keep = inSequence(
@@ -139,7 +149,7 @@ function stranded(node: NodePlan, { volume, size, owner, lostHost }: Stranded, s
     next: person(
       `This matters if it is ${key} in /root/${lostHost}/qemu-server/${owner}.conf, in the folder that you have moved.\n${keep.text}`,
     ),
-    ways: { keep, undo: { text: `If you do not need its data, add disk:${name} to rollout.expendableVolumes.` } },
-    lost: [`disk:${name}`],
+    ways: { keep, undo: { text: `If you do not need its data, add ${lost} to rollout.expendableVolumes.` } },
+    lost: [lost],
   });
 }

@@ -40,6 +40,8 @@ export interface NodeInProgress {
   /** Settings of storage systems that are changed until the node's copies are complete again. */
   held?: HeldSetting[];
   longhornDisks?: DeletedDisks;
+  /** The id of the machine whose data the owner has given up. That consent also holds for the VM that a rollback deletes. */
+  givenUpMachine?: string;
   /** Failures from before the replacement, which its health checks ignore. */
   before?: Baseline;
   /** What must be back before the lease is released. */
@@ -128,6 +130,7 @@ const PARTS = [
   ['prox-ops.io/leaves-disk', 'leavesDisk'],
   ['prox-ops.io/held', 'held'],
   ['prox-ops.io/longhorn-disks', 'longhornDisks'],
+  ['prox-ops.io/given-up-machine', 'givenUpMachine'],
   ['prox-ops.io/before', 'before'],
   ['prox-ops.io/saved-boot', 'savedBoot'],
   ['prox-ops.io/served', 'served'],

@@ -1,9 +1,15 @@
 import type { Settings } from '../runtime/contract/contract.js';
 import type { LastCopy } from './backend.js';
-import { listSetting, matchesName } from '../runtime/findings/loss.js';
+import { listSetting } from '../runtime/findings/loss.js';
+import { boundName, covers } from '../runtime/findings/lossNames.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 
 export type AcceptanceSettings = Pick<Settings, 'expendableVolumes' | 'safeDrivers'>;
+
+/** The name that accepts the loss of this copy. A volume can outlive the disk that had its data, and be filled again. */
+export function lossNameOf({ name, uid, machine }: Pick<LastCopy, 'name' | 'uid' | 'machine'>): string {
+  return boundName(name, uid, machine);
+}
 
 /** The entry of the stack file that accepts the loss of the volume, or that its CSI driver is not known. */
 export function acceptedBy(
@@ -31,18 +37,16 @@ export function missingConsent(
   { expendableVolumes = [] }: AcceptanceSettings,
 ): string | undefined {
   const accepts = (name: string, pattern: string): boolean =>
-    pattern.startsWith(name.slice(0, name.indexOf('.') + 1)) && isNamedBy({ name }, pattern);
+    pattern.startsWith(name.slice(0, name.indexOf('.') + 1)) && covers(pattern, name);
   const missing = names.filter((name) => !expendableVolumes.some((pattern) => accepts(name, pattern)));
   return missing.length > 0 ? `--set rollout.expendableVolumes=${missing.join(',')}` : undefined;
 }
 
-function isNamedBy(
-  { name, storageClass, wholeSystem }: Pick<LastCopy, 'name' | 'storageClass' | 'wholeSystem'>,
-  pattern: string,
-): boolean {
-  if (wholeSystem) return name === pattern;
+function isNamedBy(copy: LastCopy, entry: string): boolean {
+  const { storageClass, wholeSystem } = copy;
+  if (wholeSystem) return lossNameOf(copy) === entry;
   return (
-    matchesName(pattern, name) || (storageClass !== undefined && matchesName(pattern, `storageClass:${storageClass}`))
+    covers(entry, lossNameOf(copy)) || (storageClass !== undefined && covers(entry, `storageClass:${storageClass}`))
   );
 }
 

@@ -25,6 +25,8 @@ export interface Copy {
 export interface LastCopy extends Identity {
   /** The object that keeps the data, e.g. `PersistentVolume pvc-1`. */
   object: string;
+  /** See `machineOf`. */
+  machine: string | undefined;
   /** Why deleting the VM with its disks would destroy it. */
   why: string;
   /** How to save the data. */
@@ -202,6 +204,8 @@ export interface StorageSystem {
   /** What is broken in it, so that no node may leave. */
   faults?: (next: NextAbsence) => Finding[];
   copies: (node: string) => Copy[];
+  /** The directories of the nodes that it is configured to use. It judges what its own pods keep in them. */
+  directories?: () => string[];
   /** Where each volume has its complete copies. Absent: the system does not replicate, or does not show where. */
   volumes?: () => VolumeCopies[];
   quorums?: () => Quorum[];

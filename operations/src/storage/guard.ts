@@ -10,15 +10,7 @@ import { rookCeph } from './rookCeph/rookCeph.js';
 import { unknownDrivers } from './unknownDrivers.js';
 import { readIdlePods } from './local/writers.js';
 
-const BACKENDS: readonly StorageBackend[] = [
-  linstor,
-  longhorn,
-  rookCeph,
-  mayastor,
-  localVolumes,
-  hostPaths,
-  unknownDrivers,
-];
+const BACKENDS: readonly StorageBackend[] = [linstor, longhorn, rookCeph, mayastor, localVolumes, unknownDrivers];
 
 /** All storage in the cluster as it is now, to check any number of nodes. */
 export interface StorageSnapshot {
@@ -33,7 +25,8 @@ export async function readStorage(source: StorageSource): Promise<StorageSnapsho
   const cluster = await source.view.objects();
   const idle = await readIdlePods(source.view, cluster);
   const read = await Promise.all(BACKENDS.map((backend) => Promise.resolve(backend(source, cluster, idle))));
-  const systems = read.filter((system) => system !== undefined);
+  const found = read.filter((system) => system !== undefined);
+  const systems = [...found, hostPaths(found, cluster, idle)];
   return {
     cluster,
     systems,

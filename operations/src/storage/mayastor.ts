@@ -1,6 +1,6 @@
 import { toSave, type StorageBackend } from './backend.js';
 import { selectedAmong } from '../scheduler/selectors.js';
-import { volumeHasData, identityOf, podsOfNode } from '../workloads/objects.js';
+import { volumeHasData, identityOf, machineOf, podsOfNode } from '../workloads/objects.js';
 
 const DRIVER = 'io.openebs.csi-mayastor';
 const ENGINES = { matchLabels: { app: 'io-engine' } };
@@ -16,6 +16,7 @@ export const mayastor: StorageBackend = (_, cluster) => ({
       .map((volume) => ({
         ...identityOf(volume, cluster),
         object: `PersistentVolume ${volume.metadata.name}`,
+        machine: machineOf(node, cluster),
         why: `Kubernetes does not show where Mayastor keeps its replicas: the last one may be on ${node}`,
         next: toSave(
           'check that it has an online replica on another node (kubectl mayastor get volume-replica-topologies)',

@@ -5,10 +5,14 @@ type PodLabels = Readonly<Record<string, RegExp>>;
 
 /** The objects by which a storage system is recognized in Kubernetes. */
 interface StorageParts {
+  /** As in its `StorageSystem`. */
+  name: string;
   /** The CSI drivers whose volumes its backend checks. */
   drivers: RegExp;
-  /** Its own pods. The directories that they mount are not checked as an application's data. */
+  /** Its own pods. */
   pods: PodLabels;
+  /** Its directories, unless it is configured otherwise. What its own pods keep there is not an application's data. */
+  directories: RegExp;
   /** Pods that it binds to their node, and recreates when the node is back. */
   daemons?: PodLabels;
   /** Pods whose budget it changes after the cordon, if the data allows that. See `StorageSystem.drainHold`. */
@@ -20,38 +24,54 @@ interface StorageParts {
 }
 
 const PARTS: readonly StorageParts[] = [
-  // LINSTOR
   {
+    name: 'LINSTOR',
     drivers: /^linstor\.csi\.linbit\.com$/,
     pods: { 'app.kubernetes.io/component': /^linstor-/ },
+    directories: /^\/var\/(lib\/(drbd|linstor(\.d|-pools)?)|log\/linstor-[a-z]+|etc\/lvm)(\/|$)/,
   },
-  // Longhorn
   {
+    name: 'Longhorn',
     drivers: /^driver\.longhorn\.io$/,
     pods: {
-      app: /^longhorn-/,
+      app: /^longhorn-(manager|csi-plugin|driver-deployer|ui)$/,
       'longhorn.io/component': /./,
       'longhorn.io/managed-by': /./,
       'recurring-job.longhorn.io': /./,
     },
+    directories: /^\/var\/(lib\/longhorn|config\/nginx)(\/|$)/,
     daemons: { 'longhorn.io/component': /^instance-manager$/ },
     guardedPods: { 'longhorn.io/component': /^instance-manager$/ },
     budgetsWhileAttached: ['csi-attacher', 'csi-provisioner'],
     fieldManagers: /^longhorn/i,
   },
-  // Rook-Ceph
   {
+    name: 'Rook-Ceph',
     drivers: /\.csi\.ceph\.com$/,
     pods: { app: /^rook-(ceph-|discover$)|^csi-(rbd|cephfs)|\.csi\.ceph\.com-(ctrl|node)plugin/ },
+    directories: /^\/var\/lib\/(rook|ceph|cephcsi)(\/|$)/,
     daemons: { app: /^rook-ceph-(mon|osd|crashcollector|exporter)/ },
     guardedPods: { app: /^rook-ceph-osd$/ },
   },
-  // Mayastor
-  { drivers: /^io\.openebs\.csi-mayastor$/, pods: { app: /^io-engine$/ } },
+  {
+    name: 'Mayastor',
+    drivers: /^io\.openebs\.csi-mayastor$/,
+    pods: { app: /^io-engine$/ },
+    directories: /^\/var\/local\/([^/]+\/)?(io-engine|mayastor)(\/|$)/,
+  },
 ];
 
-export function isStoragePod(pod: Pod): boolean {
-  return PARTS.some(({ pods }) => hasAny(pod, pods));
+/** Whether the pod and the directory belong to the same storage system. @param configured further directories, by system. */
+export function isStorageDirectory(
+  pod: Pod,
+  path: string,
+  configured?: ReadonlyMap<string, readonly string[]>,
+): boolean {
+  const isBelow = (parent: string): boolean => `${path}/`.startsWith(parent.replace(/\/*$/, '/'));
+  return PARTS.some(
+    ({ name, pods, directories }) =>
+      hasAny(pod, pods) && (directories.test(path) || configured?.get(name)?.some(isBelow) === true),
+  );
 }
 
 export function isStorageDaemon(pod: Pod): boolean {

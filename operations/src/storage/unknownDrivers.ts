@@ -1,6 +1,6 @@
 import type { Volume } from '../clients/kubernetesObjects.js';
 import { BACK_UP, toSave, type StorageBackend } from './backend.js';
-import { admittedNodes, volumeHasData, identityOf } from '../workloads/objects.js';
+import { admittedNodes, volumeHasData, identityOf, machineOf } from '../workloads/objects.js';
 import { isKnownDriver } from './parts.js';
 
 /**
@@ -25,6 +25,7 @@ export const unknownDrivers: StorageBackend = (_, cluster) => {
         .filter(({ nodes }) => nodes?.includes(node) !== false)
         .map(({ volume }) => ({
           ...volume,
+          machine: machineOf(node, cluster),
           why: `prox-ops does not know the CSI driver ${volume.driver}: its last copy may be on ${node}`,
           next: toSave(
             `if the driver keeps no data on nodes, add to prox-ops:rollout: safeDrivers: ['${volume.driver}']. Otherwise ${BACK_UP}`,

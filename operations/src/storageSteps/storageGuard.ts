@@ -1,15 +1,16 @@
 import { PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step/step.js';
-import { acceptedBy, isLossAccepted } from '../storage/acceptance.js';
+import { acceptedBy, isLossAccepted, lossNameOf } from '../storage/acceptance.js';
 import type { LastCopy } from '../storage/backend.js';
 import { sortLastCopies } from '../storage/dataDisk.js';
 import { describeCopy, type StorageSnapshot } from '../storage/guard.js';
 import { keptPlacesOf, keptSystems } from './keptStorage.js';
 import { stepKeepsDisk } from './stepFate.js';
-import { otherMembersOut, requireLease } from '../lease/rolloutLease.js';
+import { otherMembersOut, recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { batchOf } from '../step/batch.js';
 import { refuseBlockers } from '../runtime/findings/finding.js';
 import { refuseLosses } from '../runtime/findings/loss.js';
+import { isBound } from '../runtime/findings/lossNames.js';
 import { named } from '../runtime/words.js';
 import { lossFindings } from '../preflight/rules/storage/losses.js';
 
@@ -19,7 +20,7 @@ import { lossFindings } from '../preflight/rules/storage/losses.js';
  */
 export async function refuseLastCopies(step: Step, storage: StorageSnapshot): Promise<void> {
   const { settings, node } = step;
-  const copies = storage.lastCopies(node.name, await otherMembersOut(step));
+  const copies = await asGivenUp(step, storage.lastCopies(node.name, await otherMembersOut(step)));
   const kept = stepKeepsDisk(step) && copies.length > 0;
   const sorted = kept ? sortLastCopies(copies, await keptPlacesOf(step)) : { lost: copies, waiting: [] };
   const lost = sorted.lost.filter((copy) => !isLossAccepted(copy, settings));
@@ -27,12 +28,27 @@ export async function refuseLastCopies(step: Step, storage: StorageSnapshot): Pr
     const isUnreachable = kept && !(await requireLease(step)).progress.dataDisk;
     refuseLosses(lossFindings(lost, node, settings, isUnreachable), settings);
   }
+  await recordGivenUpMachine(step, sorted.lost);
   reportLosses(step, sorted.lost);
   if (sorted.waiting.length > 0)
     step.report(
       `these volumes are not available until the node is back: ${sorted.waiting.map(describeCopy).join('; ')}`,
       'routine',
     );
+}
+
+/** The node's next VM has the same volumes and directories, but empty. If that VM fails, its rollback needs no second consent. */
+async function asGivenUp(step: Step, copies: LastCopy[]): Promise<LastCopy[]> {
+  if (!step.settings.expendableVolumes?.some(isBound)) return copies;
+  const { givenUpMachine: machine } = (await requireLease(step)).progress;
+  if (machine === undefined) return copies;
+  return copies.map((copy) => (isLossAccepted({ ...copy, machine }, step.settings) ? { ...copy, machine } : copy));
+}
+
+async function recordGivenUpMachine(step: Step, lost: readonly LastCopy[]): Promise<void> {
+  const { machine } = lost.find((copy) => step.settings.expendableVolumes?.includes(lossNameOf(copy))) ?? {};
+  if (machine !== undefined && (await requireLease(step)).progress.givenUpMachine === undefined)
+    await recordProgress(step, { givenUpMachine: machine });
 }
 
 /**

@@ -29,6 +29,11 @@ export function podsOfNode(node: string, { pods, nodes }: NodesAndPods): Pod[] {
   });
 }
 
+/** The id that Talos writes to the system disk at the first boot. Each VM of a node has another one, and the Node shows the last. */
+export function machineOf(node: string, { nodes }: Pick<ClusterObjects, 'nodes'>): string | undefined {
+  return nodes.find(({ metadata }) => metadata.name === node)?.status?.nodeInfo?.machineID;
+}
+
 /** The object that creates the pod. */
 export function podController({ metadata }: Pod) {
   return metadata.ownerReferences?.find(({ controller }) => controller === true);
@@ -94,8 +99,10 @@ export function claimOf(volume: Volume): string {
 
 /** What users know a volume by. */
 export interface Identity {
-  /** The name under which `rollout.expendableVolumes` accepts the loss: NAMESPACE/CLAIM, or NAMESPACE:/PATH. */
+  /** NAMESPACE/CLAIM, or NAMESPACE:/PATH. */
   name: string;
+  /** Of the object that has the data. A directory has none. */
+  uid: string | undefined;
   /** Workloads that use it, e.g. `StatefulSet data/db`. */
   usedBy: string[];
   storageClass?: string;
@@ -104,7 +111,8 @@ export interface Identity {
 export function identityOf(volume: Volume, cluster: ClusterObjects): Identity {
   const name = claimOf(volume);
   const { storageClassName: storageClass = '' } = volume.spec ?? {};
-  return { name, usedBy: usersOf(name, cluster), ...(storageClass !== '' && { storageClass }) };
+  const { uid } = volume.metadata;
+  return { name, uid, usedBy: usersOf(name, cluster), ...(storageClass !== '' && { storageClass }) };
 }
 
 /** Kubernetes sets one of these when it binds a volume to a claim. */

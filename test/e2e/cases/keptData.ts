@@ -16,7 +16,11 @@ export function testKeptData(engine: EngineLab): void {
   describe('a node whose last copies of two volumes the stack file calls expendable', () => {
     it('is not replaced while the Longhorn volume exists', async () => {
       await placeLastCopies(engine, NODE);
-      setKey(engine, 'rollout.expendableVolumes', EXPENDABLE);
+      setKey(
+        engine,
+        'rollout.expendableVolumes',
+        EXPENDABLE.map((name) => `${name}@*`),
+      );
       await stopUser(engine, 'pvc-single');
       for (const volume of [...EXPENDABLE, 'longhorn-system/pvc-single']) engine.lab.monitor.allowLoss(volume);
       const found = await assertBlocked(engine, 'lost-volume-in-the-way', ...QUICK_ROLL, '--replace', NODE);

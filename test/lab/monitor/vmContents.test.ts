@@ -66,13 +66,13 @@ describe('safety monitor, I9: what goes with a VM', () => {
 
   it('accepts a snapshot that the run names with --set, but a data disk by no name', async () => {
     await qm('snapshot 8004 monday');
-    startRun('1', 'rollout.expendableVolumes=vmSnapshot:w1/monday,disk:w1,disk:w1/scsi1');
+    startRun('1', 'rollout.expendableVolumes=vmSnapshot:w1/monday@5d41402a,disk:w1@*,disk:w1/scsi1');
     assert.deepEqual(await afterDeletion(), [DISK]);
   });
 
   it('does not accept what an earlier run has named', async () => {
     await qm('snapshot 8004 monday');
-    startRun('1', 'rollout.expendableVolumes=vmSnapshot:w1/monday');
+    startRun('1', 'rollout.expendableVolumes=vmSnapshot:w1/monday@5d41402a');
     startRun('2');
     assert.deepEqual(await afterDeletion(), ['the VM of w1 was deleted with its snapshot monday', DISK]);
   });

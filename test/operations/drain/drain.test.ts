@@ -197,10 +197,14 @@ describe('drain', () => {
 
   it('evicts a pod with temporary files, but no pod while another one would lose the data in its emptyDir', async () => {
     const metadata = { ownerReferences: [{ kind: 'StatefulSet', name: 'db', controller: true }] };
-    world.pod('a', 'w1', { spec: { nodeName: 'w1', volumes: [{ name: 'tmp', emptyDir: {} }] } });
+    const using = (name: string) => ({
+      volumes: [{ name, emptyDir: {} }],
+      containers: [{ name: 'main', volumeMounts: [{ name, mountPath: `/${name}` }] }],
+    });
+    world.pod('a', 'w1', { spec: using('tmp') });
     // It comes after the first step has checked the node.
     await w1.leave('turn');
-    world.pod('db-0', 'w1', { metadata, spec: { nodeName: 'w1', volumes: [{ name: 'data', emptyDir: {} }] } });
+    world.pod('db-0', 'w1', { metadata, spec: using('data') });
     await expectStepError(drain(), /rollout\.expendableVolumes=emptyDir:default\/db/, /uncordoned/);
     assert.deepEqual(evictions(), []);
     world.set({ expendableVolumes: ['emptyDir:default/db'] });
@@ -262,7 +266,7 @@ describe('drain', () => {
       metadata: { ownerReferences: [{ kind: 'DaemonSet', name: 'agent', controller: true }] },
       spec: { volumes: [{ name: 'cache', ephemeral: {} }] },
     });
-    world.set({ expendableVolumes: ['default/agent-cache'] });
+    world.set({ expendableVolumes: ['default/agent-cache@*'] });
     await drain();
   });
 

@@ -50,12 +50,15 @@ describe('gate', () => {
       assert.deepEqual(world.proxmox.writes, []);
     });
 
-    it('stops a direct update at a snapshot, until the stack file names it', async () => {
-      world.proxmox.answers.set('/snapshot', [{ name: 'monday' }]);
-      await expectStepError(check(), /snapshot monday would be deleted/, /expendableVolumes=vmSnapshot:w1\/monday/);
+    it('stops a direct update at a snapshot, until the stack file names it, and at the next one of that name', async () => {
+      world.proxmox.answers.set('/snapshot', [{ name: 'monday', snaptime: 1000 }]);
+      const { message } = await expectStepError(check(), /snapshot monday would be deleted/);
       const inputs = world.inputs('w1');
-      const settings = { ...inputs.settings, expendableVolumes: ['vmSnapshot:w1/monday'] };
-      await world.clock.run(leave('gate', { ...inputs, settings }, run.ctx, run.deps));
+      const settings = { ...inputs.settings, expendableVolumes: [/vmSnapshot:w1\/monday@\w+/.exec(message)![0]] };
+      const accepting = () => world.clock.run(leave('gate', { ...inputs, settings }, run.ctx, run.deps));
+      await accepting();
+      world.proxmox.answers.set('/snapshot', [{ name: 'monday', snaptime: 2000 }]);
+      await expectStepError(accepting(), /snapshot monday would be deleted/, /with the id of other data/);
     });
 
     it('stops if a disk was detached from the VM, whose data nothing in the cluster shows', async () => {

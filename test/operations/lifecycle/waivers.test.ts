@@ -34,11 +34,17 @@ describe('an accepted loss in a direct pulumi up', () => {
   }
 
   it('counts as soon as the stack file names it', async () => {
-    await assert.doesNotReject(remove([], ['media/photos']));
+    await assert.doesNotReject(remove([], ['media/photos@*']));
+  });
+
+  it('does not count without an id, although the stored inputs have it, too', async () => {
+    await assert.rejects(remove(['media/photos'], ['media/photos']), {
+      message: /Remove media\/photos from rollout.expendableVolumes[^]*\['media\/photos@\w{8}'\]/,
+    });
   });
 
   it('no longer counts once the stack file has dropped it', async () => {
-    await assert.rejects(remove(['media/photos'], []), {
+    await assert.rejects(remove(['media/photos@*'], []), {
       message: /media\/photos .* would be lost[^]*this keeps it: npx prox-ops roll/,
     });
   });

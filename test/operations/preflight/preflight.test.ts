@@ -132,8 +132,8 @@ describe('preflight of a rollout', () => {
     const [found, ...others] = await plan('w1', 'w2');
     assert.deepEqual([found?.severity, found?.code, found?.node, others], ['blocker', 'last-copy', 'w1', []]);
     assert.equal(found?.object, 'data/db-0 (PersistentVolume pv-1, no pod uses it now)');
-    assert.match(found.next?.text ?? '', /expendableVolumes: \['data\/db-0'\]/);
-    const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0'] };
+    assert.match(found.next?.text ?? '', /expendableVolumes: \['data\/db-0@\w{8}'\]/);
+    const settings = { ...DEFAULT_SETTINGS, expendableVolumes: found.lost ?? [] };
     const accepted = await preflight(world, [change(world, 'w1')], { settings });
     assert.deepEqual([codes(accepted), blockers(accepted)], [['last-copy-accepted'], []]);
     assert.deepEqual(await preflight(world, [change(world, 'w1', { action: 'upgrade' })]), []);

@@ -119,7 +119,7 @@ describe('Rook-Ceph: the plan and the steps agree', () => {
     assert.match(await home.plan(['w1'], KEEPS_DISK), /^blocker .*acceptedCephWarnings: \[MON_DISK_LOW\]$/);
     home.world.set({
       acceptedCephWarnings: ['MON_DISK_LOW', 'PG_DEGRADED'],
-      expendableVolumes: ['*/*', 'default/osd.1'],
+      expendableVolumes: ['*/*', 'default/osd.*'],
     });
     assert.equal(await home.plan(['w1'], KEEPS_DISK), '');
     warns({ PG_DEGRADED: '' });
@@ -128,11 +128,12 @@ describe('Rook-Ceph: the plan and the steps agree', () => {
   });
 
   it('delete the disk of an OSD only if its name is accepted, because the user must purge it', async () => {
-    home.world.set({ expendableVolumes: ['*/*', 'default/*', 'default/osd.2'] });
+    home.world.set({ expendableVolumes: ['*/*', 'default/*', 'default/osd.2@*', 'default/osd.1'] });
     const wayOut = /purge-osd 1 --force.*--set rollout.expendableVolumes=default\/osd.1/s;
     assert.match(await home.plan(), /^blocker w1 [^\n]*$/);
     await home.refuses('rook-osd-lost', {}, wayOut);
-    home.world.set({ expendableVolumes: rollout.parse({ expendableVolumes: ['default/osd.1'] }).expendableVolumes });
+    const entry = /default\/osd\.1@\w+/.exec(await home.plan())?.[0];
+    home.world.set({ expendableVolumes: rollout.parse({ expendableVolumes: [entry] }).expendableVolumes });
     assert.doesNotMatch(await home.plan(), /blocker/);
     await home.firstStep();
   });

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { boundName } from '../../../operations/src/runtime/findings/lossNames';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { expectStepError } from '../support/expectStepError';
 import { World } from '../support/world';
@@ -53,7 +54,7 @@ describe('a node with LINSTOR data', () => {
     const holders = () => world.linstor.stored.list[0]?.snapshots?.map(({ node_name }) => node_name);
 
     const accept = (...names: string[]): void =>
-      void world.set({ expendableVolumes: names.map((name) => `snapshot:pvc-1/${name}`) });
+      void world.set({ expendableVolumes: names.map((name) => boundName(`snapshot:pvc-1/${name}`, undefined)) });
 
     beforeEach(() => accept('daily'));
 
@@ -74,6 +75,15 @@ describe('a node with LINSTOR data', () => {
     it('is not copied without consent, which no pattern gives', async () => {
       snapshot('w1');
       world.set({ expendableVolumes: ['*/*', 'storageClass:*'] });
+      await w1.refuses('evacuation', 'linstor-snapshot-at-risk', /pvc-1\/daily/);
+      assert.deepEqual(asked(), []);
+    });
+
+    it('is not copied with the consent for an earlier snapshot of its name, or with one without an id', async () => {
+      snapshot('w1');
+      world.linstor.stored.list[0]!.uuid = 'taken again';
+      await w1.refuses('evacuation', 'linstor-snapshot-at-risk', /pvc-1\/daily/);
+      world.set({ expendableVolumes: ['snapshot:pvc-1/daily'] });
       await w1.refuses('evacuation', 'linstor-snapshot-at-risk', /pvc-1\/daily/);
       assert.deepEqual(asked(), []);
     });

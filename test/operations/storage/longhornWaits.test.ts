@@ -139,7 +139,7 @@ describe('Longhorn: the plan and the first step agree', () => {
   it('refuse the only replica of a detached volume', async () => {
     volume(['w1'], { state: 'detached' });
     assert.match(await home.plan(), /^blocker w1 default\/notes .*: last-copy: .*last good one/);
-    home.world.set({ expendableVolumes: ['default/notes'] });
+    home.world.set({ expendableVolumes: ['default/notes@*'] });
     await home.refuses('lost-volume-in-the-way', {}, /default\/notes.*delete its claim/s);
   });
 

@@ -94,8 +94,10 @@ describe('data on the disks of a node', () => {
       prepare();
       assert.equal(await blocked(), nodes);
       await assert.rejects(home.firstStep(), /(would|may) be lost with the VM of w1/);
-      const entry = /expendableVolumes: \['(.+)'\]/.exec(await home.plan())?.[1];
-      home.world.set({ expendableVolumes: rollout.parse({ expendableVolumes: [entry] }).expendableVolumes });
+      const line = /expendableVolumes: \['(.+)'\]/.exec(await home.plan(['w1', 'w2', 'w3']))?.[1];
+      home.world.set({
+        expendableVolumes: rollout.parse({ expendableVolumes: line?.split("', '") }).expendableVolumes,
+      });
       assert.doesNotMatch(await home.plan(['w1', 'w2', 'w3']), /^blocker/m);
       await home.firstStep();
     });
@@ -171,8 +173,11 @@ describe('data on the disks of a node', () => {
     ['*/*', 'default:/var/a.b/c'],
     ['storageClass:scratch', 'default/albums default:/var/a.b/c'],
     ['default:/var/a.b/*', 'default/tmp-1 default/albums'],
-    ['default:/var/a.b/c/', 'default/tmp-1 default/albums'],
-    ['default/tmp.1', 'default/tmp-1 default/albums default:/var/a.b/c'],
+    ['*:/var/a.b/c/', 'default/tmp-1 default/albums'],
+    ['default/albums@*', 'default/tmp-1 default:/var/a.b/c'],
+    ['default/albums', 'default/tmp-1 default/albums default:/var/a.b/c'],
+    ['default:/var/a.b/c', 'default/tmp-1 default/albums default:/var/a.b/c'],
+    ['default/tmp.1@*', 'default/tmp-1 default/albums default:/var/a.b/c'],
   ])
     it(`accepts only what ${entry} names`, async () => {
       home.volume('tmp-1', { ...local, ...admitting('w1'), storageClassName: 'scratch' });

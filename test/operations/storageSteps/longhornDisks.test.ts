@@ -130,7 +130,7 @@ describe("Longhorn's disks of a replaced node", () => {
   it('stop the rollout until the claim of a lost volume is deleted', async () => {
     world.volume('cache', { csi: { driver: 'driver.longhorn.io', volumeHandle: 'pvc-1' } });
     world.kubernetes.remove(`${API}/replicas/pvc-1-r-w2`);
-    world.set({ expendableVolumes: ['data/cache'] });
+    world.set({ expendableVolumes: ['data/cache@*'] });
     await assert.rejects(leaves(), /The node was not changed.*\nNext: .*delete its claim and its volume/);
     // A broken node is replaced anyway.
     world.ready('w1', false);

@@ -22,25 +22,25 @@ describe("leave steps: data on the node's own disk", () => {
     assert.match(facts.found, /data\/db-0.*pv-db-0/);
     assert.match(
       details.next,
-      /roll --set rollout.expendableVolumes=data\/db-0\n.*expendableVolumes: \['data\/db-0'\]$/,
+      /roll --set rollout.expendableVolumes=(data\/db-0@\w{8})\n.*expendableVolumes: \['\1'\]$/,
     );
     assert.match(facts.state, /lease .*released/);
     assert.equal(world.node('w1').spec?.unschedulable, undefined);
   });
 
   it('continues if the stack file accepts the loss of the volume, and reports it', async () => {
-    world.set({ expendableVolumes: ['data/db-0'] });
+    world.set({ expendableVolumes: ['data/db-0@*'] });
     await w1.leave('turn');
     assert.match(world.log, /rollout\.expendableVolumes .*data\/db-0/);
   });
 
   it('fails if the stack file only accepts the loss of another volume', async () => {
-    world.set({ expendableVolumes: ['data/db-1'] });
+    world.set({ expendableVolumes: ['data/db-1@*'] });
     await expectStepError(w1.leave('turn'), lossOf('db-0'));
   });
 
   it('checks again right before the VM is deleted', async () => {
-    world.set({ expendableVolumes: ['data/db-0'] });
+    world.set({ expendableVolumes: ['data/db-0@*'] });
     await w1.leave('turn');
     world.node('w1').spec = { unschedulable: true };
     world.volume('late', { local: { path: '/var/mnt/late' }, ...onlyOn('w1') });
@@ -82,10 +82,10 @@ describe("leave steps: data on the node's own disk", () => {
       });
 
     it('is not taken for dead while it is Ready, unless its owner says so', async () => {
-      world.set({ expendableVolumes: ['data/db-0'] });
+      world.set({ expendableVolumes: ['data/db-0@*'] });
       world.machine('w1').reachable = false;
       await expectStepError(w1.leave('turn'), /acceptMissing=w1:answers/);
-      world.set({ expendableVolumes: ['data/db-0'], acceptMissing: ['w1:answers'] });
+      world.set({ expendableVolumes: ['data/db-0@*'], acceptMissing: ['w1:answers'] });
       await w1.leave('turn');
     });
 

@@ -90,6 +90,7 @@ export class ProxmoxHistory extends SimulatedHistory {
       args[0] === 'restore-disk' ? this.restoreDisk(args) : super.run(args, killedAt, meanwhile),
     );
     const { api, nodesByVm } = this.site.world;
+    if (!this.isUnfinished()) this.consent.onLease([]);
     if (ended.exitCode !== 'killed')
       this.successors.checkMissing((name) => api.at(`/api/v1/nodes/${nodesByVm.get(name) ?? name}`) !== undefined);
     return ended;
@@ -180,7 +181,7 @@ export class ProxmoxHistory extends SimulatedHistory {
     if (this.photos) world.addPhotos(this.photos.node);
     this.hosts.events.on('vm.deleted', ({ name, dataDiskKept, by }) => {
       const node = world.nodesByVm.get(name) ?? name;
-      const isGivenUp = !this.hosts.processOf(by) || this.consent.accepts(`disk:${node}`);
+      const isGivenUp = !this.hosts.processOf(by) || this.consent.accepts(`disk:${node}`, node);
       if (!dataDiskKept && isGivenUp) this.guests.newest.delete(node);
     });
     this.successors = new SuccessorRule(

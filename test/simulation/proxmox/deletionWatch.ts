@@ -38,14 +38,17 @@ export class DeletionWatch {
       lastCopies: (vm) => this.volumes.lostWith(this.nodeIn(vm) ?? '', vm.dataDiskKept),
     });
     this.rule.arm([]);
-    world.api.follow('/api/v1/persistentvolumes', (path, volume, gone) =>
-      this.volumes.onCopy(path, gone ? undefined : localCopy(volume as V1PersistentVolume), NOW, false),
-    );
+    world.api.follow('/api/v1/persistentvolumes', (path, volume, gone) => {
+      const { namespace, name } = volume.spec?.claimRef ?? {};
+      consent.onVolume(`${namespace}/${name}`, volume.metadata.uid);
+      this.volumes.onCopy(path, gone ? undefined : localCopy(volume as V1PersistentVolume), NOW, false);
+    });
     hosts.events.subscribe((event) => {
       // Advice may delete an empty VM that it has made only to move a disk.
       const isEmptyAid = event.type === 'vm.deleted' && this.madeByAdvice.delete(event.vmid) && !event.disks?.length;
       const counts = this.followsAdvice ? !isEmptyAid : 'by' in event && event.by !== 'hand';
       if (event.type === 'vm.created' && this.followsAdvice) this.madeByAdvice.add(event.vmid);
+      if (event.type === 'vm.created') consent.onNewVm(world.nodesByVm.get(event.name) ?? event.name);
       if (event.type === 'vm.started') this.madeByAdvice.delete(event.vmid);
       if (event.type === 'vm.deleted') this.checkContents(event, counts);
       this.rule.onEvent(event, counts);

@@ -66,6 +66,7 @@ export interface LinstorPool {
 
 export interface LinstorSnapshot {
   name: string;
+  uuid?: string;
   resource_name: string;
   /** These two apply to all its copies. */
   flags?: string[];
@@ -83,6 +84,7 @@ export interface LinstorGroup {
 
 export interface LinstorDefinition {
   name: string;
+  uuid?: string;
   resource_group_name?: string;
   props?: Record<string, string>;
 }

@@ -68,10 +68,14 @@ export async function readGuestStatus(api: Reader, guest: GuestPlace): Promise<s
   return (await readPath<{ status: string }>(api, `${guestPath(guest)}/status/current`)).status;
 }
 
-export async function readSnapshotNames(api: Reader, guest: GuestPlace): Promise<string[]> {
-  const all = await readPath<{ name: string }[]>(api, `${guestPath(guest)}/snapshot`);
+export async function readSnapshots(api: Reader, guest: GuestPlace): Promise<{ name: string; snaptime?: number }[]> {
+  const all = await readPath<{ name: string; snaptime?: number }[]>(api, `${guestPath(guest)}/snapshot`);
   // `current` is the guest itself.
-  return all.map(({ name }) => name).filter((name) => name !== 'current');
+  return all.filter(({ name }) => name !== 'current');
+}
+
+export async function readSnapshotNames(api: Reader, guest: GuestPlace): Promise<string[]> {
+  return (await readSnapshots(api, guest)).map(({ name }) => name);
 }
 
 /** A storage as one host sees it. */

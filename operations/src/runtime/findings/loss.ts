@@ -1,7 +1,9 @@
 import type { Settings } from '../contract/contract.js';
 import { shellWord } from '../shellWord.js';
+import { named } from '../words.js';
 import { type Finding, refuseBlockers } from './finding.js';
 import { LOSS_CODES } from './findingCodes.js';
+import { covers, entriesNamed, isBound } from './lossNames.js';
 import { proxOps, runningCommand, withSetting } from './remedy.js';
 import { person, withText } from './ways.js';
 
@@ -17,19 +19,26 @@ export function isLoss({ code }: Pick<Finding, 'code'>): boolean {
  * out has no edit for a script to make, because only a person may give up data.
  */
 export function decideLosses(findings: readonly Finding[], { expendableVolumes = [] }: Acceptance): Finding[] {
+  const unnamedIn = ({ lost = [] }: Finding): string[] =>
+    [...new Set(lost)].filter((name) => !expendableVolumes.some((entry) => covers(entry, name)));
+  const lines = Map.groupBy(findings.filter(isLoss), lineOf);
   return findings.map((finding) => {
     if (!isLoss(finding)) return finding;
     const { lost = [], next } = finding;
     const loss: Finding = { ...finding, severity: 'blocker', effect: 'data loss' };
     if (lost.length === 0) return loss;
-    const unnamed = [...new Set(lost)].filter(
-      (name) => !expendableVolumes.some((pattern) => matchesName(pattern, name)),
-    );
+    const unnamed = unnamedIn(finding);
     if (unnamed.length === 0)
       return { ...loss, severity: 'warning', next: person('This is accepted by rollout.expendableVolumes.') };
-    const line = howToAcceptLoss(unnamed);
+    const names = [...new Set(lines.get(lineOf(finding))?.flatMap(unnamedIn))];
+    const line = howToAcceptLoss(names, expendableVolumes);
     return { ...loss, lost: unnamed, next: next ? withText(next, line) : person(line) };
   });
+}
+
+/** One line accepts all emptyDirs, or one directory on all nodes. No line adds a volume to the loss of something else. */
+function lineOf({ code, object }: Finding): string {
+  return code === 'empty-dir-data-lost' ? code : `${code} ${object}`;
 }
 
 /**
@@ -49,18 +58,23 @@ function withGentlerWay(loss: Finding): Finding {
   return { ...loss, next: person([gentler, loss.next?.text ?? []].flat().join('\n')) };
 }
 
-/** `*` does not match the colon, so a pattern for claims never accepts a directory, or a name like `emptyDir:shop/db`. */
-export function matchesName(pattern: string, name: string): boolean {
-  const parts = pattern.replace(/\/+$/, '').split(/\*+/);
-  return new RegExp(`^${parts.map(RegExp.escape).join('[^:]*')}$`).test(name);
+/** @param entries those of `rollout.expendableVolumes`, of which none accepts these names. */
+export function howToAcceptLoss(names: readonly string[], entries: readonly string[]): string {
+  const once = withSetting(shellWord(`rollout.expendableVolumes=${names.join(',')}`));
+  return [
+    ...whyNotAccepted(names.flatMap((name) => entriesNamed(name, entries))),
+    `Only if you accept the loss of that data: ${once}`,
+    `Or add to prox-ops:rollout in the stack file: ${listSetting('expendableVolumes', names)}`,
+  ].join('\n');
 }
 
-function howToAcceptLoss(names: readonly string[]): string {
-  const once = withSetting(shellWord(`rollout.expendableVolumes=${names.join(',')}`));
-  return (
-    `Only if you accept the loss of that data: ${once}\n` +
-    `To accept it for every run, add to prox-ops:rollout in the stack file: ${listSetting('expendableVolumes', names)}`
-  );
+function whyNotAccepted(sameName: readonly string[]): string[] {
+  const unbound = [...new Set(sameName)].filter((entry) => !isBound(entry));
+  if (unbound.length > 0)
+    return [
+      `Remove ${named(unbound)} from rollout.expendableVolumes. A name without an id accepts no loss, because it may be meant for earlier data.`,
+    ];
+  return sameName.length > 0 ? ['rollout.expendableVolumes has this name, but with the id of other data.'] : [];
 }
 
 /** A list of the stack file, as one line of YAML. */

@@ -41,7 +41,14 @@ import type {
   StorageSystem,
   VolumeCopies,
 } from '../backend.js';
-import { type ClusterObjects, claimOf, stayingUsers, usersOf } from '../../workloads/objects.js';
+import {
+  type ClusterObjects,
+  claimOf,
+  type Identity,
+  machineOf,
+  stayingUsers,
+  usersOf,
+} from '../../workloads/objects.js';
 import { holds } from '../../clients/kubernetesObjects.js';
 import type { NodeTarget, Settings } from '../../runtime/contract/contract.js';
 import type { RemainingWork } from '../../runtime/time/waiting.js';
@@ -144,6 +151,10 @@ export class LinstorSystem implements StorageSystem {
     }));
   }
 
+  directories(): string[] {
+    return this.view.pools.map(placeOfPool).flatMap((place) => (typeof place === 'string' ? [] : place.path));
+  }
+
   /** A replica on an offline satellite counts, because it returns with its node. */
   volumes(): VolumeCopies[] {
     const { view } = this;
@@ -151,11 +162,10 @@ export class LinstorSystem implements StorageSystem {
       const replicas = diskfulOf(view.resources, resource).filter(
         (one) => replicaHasData(one) || one.state === undefined,
       );
-      const [name, wanted] = [this.claimOf(resource), wantedPlaces(view, resource)];
+      const wanted = wantedPlaces(view, resource);
       return {
-        name,
+        ...this.identityOf(resource),
         object: `LINSTOR resource ${resource}`,
-        usedBy: usersOf(name, this.cluster),
         copies: replicas.map((one) => ({ node: one.node_name, place: placeOfReplica(one, view.pools) })),
         rebuiltOn: nodesWithPoolFor(view, resource),
         bytes: Math.max(0, ...replicas.map(sizeOf)),
@@ -166,11 +176,10 @@ export class LinstorSystem implements StorageSystem {
 
   lastCopies(node: string, away: readonly string[]): LastCopy[] {
     return this.lastReplicas(node, away).map((replica) => {
-      const name = this.claimOf(replica.name);
       return {
-        name,
+        ...this.identityOf(replica.name),
         object: `LINSTOR resource ${replica.name}`,
-        usedBy: usersOf(name, this.cluster),
+        machine: machineOf(node, this.cluster),
         why: `no other node has a replica that is UpToDate: its last one is on ${node}`,
         next: person('Give it a second replica, and wait until it is UpToDate.'),
         place: placeOfReplica(replica, this.view.pools),
@@ -308,10 +317,16 @@ export class LinstorSystem implements StorageSystem {
   }
 
   private claimOf(resource: string): string {
+    return this.identityOf(resource).name;
+  }
+
+  private identityOf(resource: string): Identity {
     const volume = this.cluster.volumes.find(
       ({ spec: { csi } = {} }) => csi?.driver === LINSTOR_DRIVER && sameName(csi.volumeHandle, resource),
     );
-    return volume ? claimOf(volume) : resource;
+    const name = volume ? claimOf(volume) : resource;
+    const uid = volume?.metadata.uid ?? this.view.definitions.find((one) => sameName(one.name, resource))?.uuid;
+    return { name, uid, usedBy: usersOf(name, this.cluster) };
   }
 }
 

@@ -1,5 +1,6 @@
 import type { LinstorSnapshot } from '../../clients/linstor/types.js';
 import { findingsAbout, type Finding, type FindingOrList } from '../../runtime/findings/finding.js';
+import { boundName, withoutId } from '../../runtime/findings/lossNames.js';
 import { named } from '../../runtime/words.js';
 import { person } from '../../runtime/findings/ways.js';
 import type { AcceptanceSettings } from '../acceptance.js';
@@ -27,7 +28,7 @@ const CONSENT = 'snapshot:';
 
 /** Its entry in `rollout.expendableVolumes`. */
 function consentFor(snapshot: LinstorSnapshot): string {
-  return `${CONSENT}${snapshotName(snapshot)}`;
+  return boundName(`${CONSENT}${snapshotName(snapshot)}`, snapshot.uuid);
 }
 
 /** The snapshots as they will be when these nodes were evacuated. */
@@ -50,7 +51,8 @@ export function snapshotFindings(
   const copied = last.filter((snapshot) => typeof copyOf(view, snapshot, node, apart) !== 'string');
   const unasked = copied.filter((snapshot) => !expendableVolumes.includes(consentFor(snapshot)));
   const existing = view.snapshots.filter((snapshot) => !isDeleted(snapshot)).map(consentFor);
-  const gone = expendableVolumes.filter((entry) => entry.startsWith(CONSENT) && !existing.includes(entry));
+  const exists = (entry: string): boolean => existing.some((name) => [name, withoutId(name)].includes(entry));
+  const gone = expendableVolumes.filter((entry) => entry.startsWith(CONSENT) && !exists(entry));
   const others = snapshotsOn(view.snapshots, node).filter((snapshot) => !unasked.includes(snapshot));
   return [
     afterLoss(gone, copied.length > 0),
@@ -61,7 +63,7 @@ export function snapshotFindings(
 
 function afterLoss(entries: string[], copiesMore: boolean): FindingOrList {
   if (entries.length === 0) return [];
-  const names = named(entries.map((entry) => entry.slice(CONSENT.length)));
+  const names = named(entries.map((entry) => withoutId(entry).slice(CONSENT.length)));
   return (copiesMore ? blocker : warning)('linstor-snapshot-gone', {
     object: 'LINSTOR snapshots',
     message: `No further snapshot is copied, because LINSTOR no longer has ${names}. A failed copy may be the reason.`,

@@ -8,6 +8,7 @@ import {
   claimOf,
   volumeHasData,
   identityOf,
+  machineOf,
   usesVolume,
 } from '../../workloads/objects.js';
 import { isCheckedElsewhere, isLocal, isOnDevices } from '../parts.js';
@@ -107,6 +108,7 @@ function lastCopy(node: string, { volume, claim, nodes }: Located, cluster: Clus
   return {
     ...identityOf(volume, cluster),
     object: `PersistentVolume ${volume.metadata.name}`,
+    machine: machineOf(node, cluster),
     why: `its only copy ${isOpen ? 'may be' : 'is'} on the disk of ${node}, ${where}`,
     next: toSave(BACK_UP, ...(isOpen ? [RUN_ELSEWHERE] : [])),
     place: placeOf(volume),

@@ -17,7 +17,7 @@ import {
   type StorageSystem,
   type VolumeCopies,
 } from '../backend.js';
-import { type ClusterObjects, volumeHasData, identityOf, type Identity } from '../../workloads/objects.js';
+import { type ClusterObjects, volumeHasData, identityOf, machineOf, type Identity } from '../../workloads/objects.js';
 import {
   DRIVER,
   longhornVolumeIdentity,
@@ -83,6 +83,10 @@ class Longhorn implements StorageSystem {
     }));
   }
 
+  directories(): string[] {
+    return this.objects.nodes.flatMap(({ spec }) => Object.values(spec?.disks ?? {}).flatMap(({ path }) => path ?? []));
+  }
+
   volumes(): VolumeCopies[] {
     const { replicas } = this;
     return this.objects.volumes.map(({ metadata, spec: { numberOfReplicas: wanted, size } = {} }) => ({
@@ -120,7 +124,7 @@ class Longhorn implements StorageSystem {
         ...(this.outlivesDrain(copy, node) && { next, mustBeDeleted: true }),
       };
     });
-    return [...replicas, ...unlocatedCopies(node, this.objects, this.unlocated)];
+    return [...replicas, ...unlocatedCopies(node, this.objects, this.unlocated, this.cluster)];
   }
 
   /** Whether a last replica that does not move still counts as healthy after the drain: then Longhorn never deletes it. */
@@ -279,6 +283,7 @@ function lastCopy(volume: string, { metadata, spec }: Replica, cluster: ClusterO
   return {
     ...longhornVolumeIdentity({ ...metadata, name: volume }, cluster),
     object: `Longhorn volume ${volume}`,
+    machine: machineOf(spec?.nodeID ?? '', cluster),
     why: `it has no healthy replica on another node and disk that are Ready: its last good one is on ${spec?.nodeID}`,
     next: toSave(
       'give it a second replica (numberOfReplicas), and wait until Longhorn has rebuilt it, which needs a pod that uses it',
@@ -307,12 +312,18 @@ function withoutReplicas({ replicas, volumes }: LonghornObjects, cluster: Cluste
   return found;
 }
 
-function unlocatedCopies(node: string, { nodes }: LonghornObjects, volumes: Map<string, Identity>): LastCopy[] {
+function unlocatedCopies(
+  node: string,
+  { nodes }: LonghornObjects,
+  volumes: Map<string, Identity>,
+  cluster: ClusterObjects,
+): LastCopy[] {
   const disks = nodes.find(({ metadata }) => metadata.name === node)?.spec?.disks ?? {};
   if (nodes.length > 0 && Object.keys(disks).length === 0) return [];
   return [...volumes].map(([volume, identity]) => ({
     ...identity,
     object: `Longhorn volume ${volume}`,
+    machine: machineOf(node, cluster),
     why: `Longhorn lists no replica of it, so its data cannot be located: it may be on ${node}`,
     next: toSave(`if the volume is gone, delete its PersistentVolume; otherwise repair Longhorn, or ${BACK_UP}`),
     place: 'unknown',

@@ -175,7 +175,7 @@ export function isHealthyReplica({ metadata, spec }: Replica): boolean {
 }
 
 /** A volume by its claim, or by its name in Longhorn if it has no PersistentVolume. */
-export function longhornVolumeIdentity({ namespace, name }: Metadata, cluster: ClusterObjects): Identity {
+export function longhornVolumeIdentity({ namespace, name, uid }: Metadata, cluster: ClusterObjects): Identity {
   const bound = cluster.volumes.find(({ spec: { csi } = {} }) => csi?.driver === DRIVER && csi.volumeHandle === name);
-  return bound ? identityOf(bound, cluster) : { name: `${namespace}/${name}`, usedBy: [] };
+  return bound ? identityOf(bound, cluster) : { name: `${namespace}/${name}`, uid, usedBy: [] };
 }

@@ -1,5 +1,6 @@
 import { namespacedName, type KubeObject } from '../../clients/kubernetesObjects.js';
-import { type ClusterObjects, volumeHasData, identityOf } from '../../workloads/objects.js';
+import { type ClusterObjects, volumeHasData, identityOf, machineOf } from '../../workloads/objects.js';
+import { lossNameOf } from '../acceptance.js';
 import { BACK_UP, toSave, type LastCopy, type VolumeCopies } from '../backend.js';
 
 const TWO_COPIES = `give the pool two copies on different hosts, or ${BACK_UP}`;
@@ -46,6 +47,7 @@ export function copiesOf(owner: PoolOwner, nodes: string[]): VolumeCopies[] {
   return [
     {
       name: namespacedName(owner),
+      uid: owner.metadata.uid,
       object: `Ceph pool ${namespacedName(owner)}`,
       usedBy: [],
       copies: nodes.map((node) => ({ node, place: 'device' })),
@@ -61,6 +63,7 @@ export function unsafePool(node: string, owner: PoolOwner, cluster: ClusterObjec
   if (why === undefined) return [];
   const about = {
     object: `Ceph pool ${namespacedName(owner)}`,
+    machine: machineOf(node, cluster),
     why: `${why}, and ${node} has OSDs`,
     next: toSave(TWO_COPIES),
     place: 'device' as const,
@@ -70,8 +73,9 @@ export function unsafePool(node: string, owner: PoolOwner, cluster: ClusterObjec
     (volume) => volumeHasData(volume) && names.includes(volume.spec?.csi?.volumeAttributes?.['pool']),
   );
   if (volumes.length === 0) {
-    const accept = `to accept the loss of the whole pool, add '${namespacedName(owner)}' to rollout.expendableVolumes`;
-    return [{ ...about, next: toSave(TWO_COPIES, accept), name: namespacedName(owner), usedBy: [], wholeSystem: true }];
+    const pool = { ...about, name: namespacedName(owner), uid: owner.metadata.uid };
+    const accept = `to accept the loss of the whole pool, add '${lossNameOf(pool)}' to rollout.expendableVolumes`;
+    return [{ ...pool, next: toSave(TWO_COPIES, accept), usedBy: [], wholeSystem: true }];
   }
   return volumes.map((volume) => ({ ...about, ...identityOf(volume, cluster) }));
 }

@@ -21,7 +21,8 @@ import {
   meaningOf,
   type ReportedCode,
 } from '../cephCodes.js';
-import type { ClusterObjects } from '../../workloads/objects.js';
+import { boundName } from '../../runtime/findings/lossNames.js';
+import { type ClusterObjects, machineOf } from '../../workloads/objects.js';
 import {
   type CephCluster,
   cephOn,
@@ -83,6 +84,7 @@ export const rookCeph: StorageBackend = async ({ view }, cluster, idle) => {
         osds.here.map((osd) => ({ volume: `OSD ${idOf(osd)}`, bytes: 0, place: 'device' })),
       ),
     volumes: () => own.flatMap((ceph) => volumes(ceph, pools, cluster)),
+    directories: () => clusters.map(dataDirectoryOf),
     quorums: () => own.map((ceph) => quorumOf(ceph, cluster)),
     drainHold: (pod) => {
       const ceph = own.find(({ metadata }) => metadata.namespace === pod.metadata.namespace);
@@ -135,7 +137,14 @@ function drainHold(pod: Pod, hold: RookHold | undefined): DrainHold | undefined 
 function lastCopies(onNode: CephOnNode, pools: PoolOwner[], cluster: ClusterObjects): LastCopy[] {
   const { ceph, node, osds, monitors } = onNode;
   const name = namespacedName(ceph);
-  const about = { name, object: `Ceph cluster ${name}`, usedBy: [], wholeSystem: true as const };
+  const about = {
+    name,
+    uid: ceph.metadata.uid,
+    machine: machineOf(node, cluster),
+    object: `Ceph cluster ${name}`,
+    usedBy: [],
+    wholeSystem: true as const,
+  };
   const found: LastCopy[] = [];
   if (monitors.here.length > 0 && !monitors.elsewhere.some(isServing))
     found.push({
@@ -267,9 +276,14 @@ function deletedOsds(
       next: person(
         `${when}, run: ${purgeCommand(ceph, osds)}${returns ? `\nThen restart Rook's operator, which creates a new OSD, and run: ${proxOps('roll')}` : ''}`,
       ),
-      consent: osds.map((osd) => `${ceph.metadata.namespace}/osd.${idOf(osd)}`),
+      consent: osds.map((osd) => boundName(`${ceph.metadata.namespace}/osd.${idOf(osd)}`, node, uuidOf(osd))),
     },
   ];
+}
+
+/** Ceph gives the number of a purged OSD to the next one. */
+function uuidOf({ spec }: Pod): string | undefined {
+  return spec?.containers?.flatMap(({ env = [] }) => env).find(({ name }) => name === 'ROOK_OSD_UUID')?.value;
 }
 
 function externalWarnings(ceph: CephCluster): Notice[] {

@@ -308,7 +308,7 @@ describe('a node whose data disk outlives its VM', () => {
       setting('node-drain-policy', 'block-if-contains-last-replica');
       replica('w1', {}, '/var/lib/longhorn');
       replica('w2', { failedAt: NOW });
-      world.set({ expendableVolumes: ['longhorn-system/pvc-1'] });
+      world.set({ expendableVolumes: ['longhorn-system/pvc-1@*'] });
       await world.clock.run(leave('turn', world.inputs('w1'), { ...w1.run.ctx, successor: null }, w1.run.deps));
       assert.deepEqual(settings(), ['600', 30, 'allow-if-replica-is-stopped']);
     });

@@ -129,7 +129,7 @@ describe('the holder of a data disk on a host that stays off', function () {
     it(`blocks ${what} before the first node, until it is moved`, async () => {
       const day = await afterFailover();
       assert.match(await day.status(), /w1-data/);
-      day.edit({ ...edits, 'rollout.expendableVolumes': ['default/photos'] });
+      day.edit({ ...edits, 'rollout.expendableVolumes': ['default/photos@*'] });
       const { exitCode, begun, output } = await day.run(command);
       assert.deepEqual([exitCode, begun], [2, []], output);
       await followOnHost(day, output);

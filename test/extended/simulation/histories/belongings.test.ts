@@ -26,7 +26,10 @@ async function outcomeOf(
     failure !== undefined || story.some((line) => /^> prox-ops roll.*: 0 \S/.test(line)),
     'no node was changed',
   );
-  return [failure, story.flatMap((line) => /the owner gives up (.*)/.exec(line)?.[1] ?? []).join(', ')];
+  return [
+    failure,
+    story.flatMap((line) => /the owner gives up (.*)/.exec(line)?.[1]?.replaceAll(/@\w{8}/g, '@ID') ?? []).join(', '),
+  ];
 }
 
 describe('what an owner keeps on the VMs of a simulated cluster', () => {
@@ -43,7 +46,7 @@ describe('what an owner keeps on the VMs of a simulated cluster', () => {
     it(`is lost only after the owner has named it: ${kind}`, async () =>
       assert.deepEqual(await outcomeOf(['object store', 'notes'], kind, LARGE), [
         undefined,
-        'default:/var/lib/objects',
+        'default:/var/lib/objects@ID',
       ]));
 
     it(`includes the data disk of an adopted node: ${kind}`, async () =>

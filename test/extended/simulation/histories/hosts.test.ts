@@ -42,7 +42,7 @@ describe('the hosts of a simulated cluster', () => {
     it('is blocked by the volumes that it would leave on one host, until the stack file names them', async () => {
       await start(SPREAD);
       for (const node of ['w2', 'w3']) set(`nodes.${node}.host`, 'odin');
-      assert.deepEqual(await lost(), ['oneHost:default/db', 'oneHost:default/photos']);
+      assert.match((await lost()).join(), /^oneHost:default\/db@\w{8},oneHost:default\/photos@\w{8}$/);
       set('rollout.expendableVolumes', ['oneHost:default/*']);
       assert.deepEqual(await warnings('volume-on-one-host'), [
         'After this run, default/db and default/photos would lose data if odin died, because no other host will have a copy.',
@@ -59,10 +59,7 @@ describe('the hosts of a simulated cluster', () => {
       site.site.world.api.remove('/api/v1/persistentvolumes/photos');
       set('nodes.w1.host', 'thor');
       const { blockers } = (await site.plan())!;
-      assert.deepEqual(
-        blockers.flatMap((one) => one.lost ?? []),
-        ['oneHost:default/db'],
-      );
+      assert.match(blockers.flatMap((one) => one.lost ?? []).join(), /^oneHost:default\/db@\w{8}$/);
     });
 
     it('says nothing of volumes whose disks are on a shared storage', async () => {
@@ -167,7 +164,7 @@ describe('the hosts of a simulated cluster', () => {
     it('of the last worker of a host needs the names of the volumes', async () => {
       await start(SHARING_HOSTS);
       for (const node of ['w2', 'w4']) set(`nodes.${node}`, undefined);
-      assert.deepEqual(await lost(), ['oneHost:default/db', 'oneHost:default/photos']);
+      assert.match((await lost()).join(), /^oneHost:default\/db@\w{8},oneHost:default\/photos@\w{8}$/);
       set('rollout.expendableVolumes', await lost());
       await roll();
     });

@@ -117,9 +117,9 @@ describe('a worker with a data disk that gets another place', () => {
       const stranded = (all: { code?: string | undefined; object?: string }[]) =>
         all.flatMap(({ code, object }) => (code === 'data-disk-stranded' ? object : []));
       assert.deepEqual(stranded((await site.plan())!.blockers), [volume]);
-      const refused = await site.run(['roll']);
+      const refused = await site.run(['roll', '--set', 'rollout.expendableVolumes=disk:w3']);
       assert.deepEqual([refused.begun, refused.blockers?.map(({ code }) => code)], [[], ['data-disk-stranded']]);
-      await ops('roll', '--set', 'rollout.expendableVolumes=disk:w3');
+      await ops('roll', '--set', /rollout\.expendableVolumes=disk:w3@\w+/.exec(refused.output)![0]);
       const ofRun = site['site'].events.filter((event) => event.type === 'preflight').at(-1)!;
       assert.deepEqual(stranded(ofRun.warnings), [volume]);
     });

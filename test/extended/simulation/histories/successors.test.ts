@@ -81,7 +81,7 @@ describe('what would be lost with a VM', () => {
   async function blockedBy(line: string): Promise<unknown> {
     const { exitCode, blockers, printed } = await day.run(line);
     assert.equal(exitCode, 2, printed);
-    return blockers?.map(({ code, lost }) => [code, lost]);
+    return blockers?.map(({ code, lost }) => [code, lost?.map((name) => name.replace(/@\w{8}$/, '@ID'))]);
   }
 
   it('keeps the VMs with a snapshot through an upgrade and a rollback, and the plan says why', async () => {
@@ -125,7 +125,7 @@ describe('what would be lost with a VM', () => {
     await day.run(MINOR);
     assert.match(await reasonOf('w2'), /a new VM would lose the data in default:\/var\/lib\/objects$/);
     day.edit({ 'nodes.w2.hardware.disk': 10 });
-    assert.deepEqual(await blockedBy('roll'), [['last-copy', ['default:/var/lib/objects']]]);
+    assert.deepEqual(await blockedBy('roll'), [['last-copy', ['default:/var/lib/objects@ID']]]);
   });
 
   it('keeps a VM whose snapshots cannot be read', async () => {
@@ -152,7 +152,7 @@ describe('what would be lost with a VM', () => {
 
   it('blocks a requested replacement until the stack file names the snapshot', async () => {
     await snapshot(102);
-    assert.deepEqual(await blockedBy('roll --replace c2'), [['vm-snapshot-lost', ['vmSnapshot:c2/before-upgrade']]]);
+    assert.deepEqual(await blockedBy('roll --replace c2'), [['vm-snapshot-lost', ['vmSnapshot:c2/before-upgrade@ID']]]);
     day.edit({ 'rollout.expendableVolumes': ['vmSnapshot:c2/*'] });
     await succeeds('roll --replace c2');
     assert.equal(vm(102)?.snapshots?.length ?? 0, 0);
@@ -163,7 +163,7 @@ describe('what would be lost with a VM', () => {
     for (const vmId of [102, 103]) await snapshot(vmId);
     day.edit({ 'nodes.c2': undefined, 'nodes.c3': undefined });
     assert.deepEqual(await blockedBy('roll'), [
-      ['vm-snapshot-lost', ['vmSnapshot:c2/before-upgrade']],
+      ['vm-snapshot-lost', ['vmSnapshot:c2/before-upgrade@ID']],
       ['vm-snapshot-lost', undefined],
     ]);
     assert.deepEqual(await blockedBy('roll --set rollout.expendableVolumes=vmSnapshot:*'), [

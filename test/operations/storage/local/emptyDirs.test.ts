@@ -32,6 +32,16 @@ describe('data in an emptyDir', () => {
     ],
     ['a StatefulSet with its data in memory', 'StatefulSet', [['data', '/data', { emptyDir: { medium: 'Memory' } }]]],
     ['a pod that an operator owns', 'EtcdCluster', [['member', '/member']]],
+    ['the files of a Deployment', 'ReplicaSet', [['files', '/srv']]],
+    ['the files of a DaemonSet', 'DaemonSet', [['home', '/home/node']]],
+    [
+      'the settings of a Deployment whose claim has only its media',
+      'ReplicaSet',
+      [
+        ['config', '/config'],
+        ['media', '/media', CLAIM],
+      ],
+    ],
     ['a database in a Deployment', 'ReplicaSet', [['files', '/var/lib/mysql']]],
     ['a database in a DaemonSet, which stops with its node', 'DaemonSet', [['files', '/var/lib/postgresql/data']]],
   ];
@@ -48,7 +58,7 @@ describe('data in an emptyDir', () => {
     });
 
   const noData: [string, string, Mount[], object?][] = [
-    ['the cache of a Deployment, even if it is called data', 'ReplicaSet', [['data', '/data']]],
+    ['the cache of a Deployment', 'ReplicaSet', [['cache', '/data']]],
     [
       'temporary files of a StatefulSet',
       'StatefulSet',
@@ -81,6 +91,16 @@ describe('data in an emptyDir', () => {
 
   it('blocks for a database whose chart has the name of a log collector', async () => {
     run('StatefulSet', [['data', '/var/lib/postgresql/data']], {}, { 'app.kubernetes.io/name': 'vector' });
+    assert.equal((await losses()).length, 1);
+  });
+
+  it('reports no loss for what an init container prepares, unless it is called data', async () => {
+    const prepared = (name: string) => ({
+      initContainers: [{ name: 'init', volumeMounts: [{ name, mountPath: '/to' }] }],
+    });
+    run('ReplicaSet', [['themes', '/app/themes']], prepared('themes'));
+    assert.deepEqual(await losses(), []);
+    run('ReplicaSet', [['data', '/app/themes']], prepared('data'));
     assert.equal((await losses()).length, 1);
   });
 

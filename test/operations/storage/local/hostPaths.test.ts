@@ -69,6 +69,16 @@ describe('storage guard: directories of the node that pods mount', () => {
     assert.deepEqual(await world.lost('w2'), []);
   });
 
+  it('leaves the directories that a storage system is configured with to that system, for its own pods only', async () => {
+    world.kubernetes.put('/apis/longhorn.io/v1beta2/namespaces/longhorn-system/nodes/w1', {
+      spec: { disks: { fast: { path: '/var/mnt/fast/' } } },
+    });
+    pod('images', ['/var/mnt/fast'], { labels: { 'longhorn.io/component': 'backing-image-manager' } });
+    assert.deepEqual(await world.lost('w1'), []);
+    pod('store', ['/var/mnt/fast/backups'], { labels: { app: 'longhorn-backups' } });
+    assert.deepEqual(await world.lost('w1'), ['media:/var/mnt/fast/backups']);
+  });
+
   it('does not block ordinary clusters', async () => {
     // Like in their charts: Cilium, node-exporter, a Piraeus satellite, a log collector, Longhorn, static pods.
     pod('cilium', ['/run/cilium', '/sys/fs/bpf', '/opt/cni/bin', '/etc/cni/net.d'], ownedBy('DaemonSet', 'cilium'));

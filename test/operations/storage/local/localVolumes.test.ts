@@ -36,6 +36,8 @@ describe('storage guard: PersistentVolumes on the disk of one node', () => {
     const [copy] = await world.lastCopies('w1');
     assert.deepEqual(copy, {
       name: 'data/db-0',
+      uid: undefined,
+      machine: 'machine-4',
       object: 'PersistentVolume pv-db-0',
       usedBy: ['StatefulSet data/db'],
       why: 'its only copy is on the disk of w1, in /var/local/pvc-1',

@@ -40,7 +40,7 @@ describe('what Rook-Ceph reports', () => {
 
   beforeEach(() => {
     home = new LivedIn();
-    home.world.set({ expendableVolumes: ['default/osd.osd-w1'] });
+    home.world.set({ expendableVolumes: ['default/osd.*'] });
     for (const node of ['w1', 'w2', 'w3']) for (const kind of ['osd', 'mon']) daemon(kind, node);
     reports({});
   });

@@ -1,9 +1,10 @@
 import { SCRATCH } from '../../../clients/diskSlots.js';
 import { ownDisks } from '../../../clients/proxmox/drives.js';
-import { readConfig, type Reader, readSnapshotNames } from '../../../clients/proxmox/reads.js';
+import { readConfig, type Reader, readSnapshots } from '../../../clients/proxmox/reads.js';
 import type { NodeTarget } from '../../../runtime/contract/contract.js';
 import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
 import { refuseLosses } from '../../../runtime/findings/loss.js';
+import { boundName } from '../../../runtime/findings/lossNames.js';
 import { onHost, person } from '../../../runtime/findings/ways.js';
 import { named } from '../../../runtime/words.js';
 import type { Step } from '../../../step/step.js';
@@ -18,7 +19,8 @@ type NodeVm = Pick<NodeTarget, 'name' | 'vmId' | 'host'>;
 /** @throws ProxmoxError. */
 export async function snapshotFindings(api: Reader, vm: NodeVm): Promise<Finding[]> {
   const { name: node, vmId, host } = vm;
-  const names = await readSnapshotNames(api, { host, vmId });
+  const snapshots = await readSnapshots(api, { host, vmId });
+  const names = snapshots.map(({ name }) => name);
   if (names.length === 0) return [];
   const object = `Proxmox ${names.length === 1 ? 'snapshot' : 'snapshots'} ${named(names)}`;
   const removals = names.map((name) => ['qm', 'delsnapshot', vmId, name]);
@@ -29,7 +31,7 @@ export async function snapshotFindings(api: Reader, vm: NodeVm): Promise<Finding
   const details =
     disks.length > 0
       ? { message: `${message} Proxmox cannot give ${named(disks)} to another VM while a snapshot exists.` }
-      : { message, lost: names.map((name) => `vmSnapshot:${node}/${name}`) };
+      : { message, lost: snapshots.map(({ name, snaptime }) => boundName(`vmSnapshot:${node}/${name}`, snaptime)) };
   return [blocker('vm-snapshot-lost', { node, object, next, ...details })];
 }
 

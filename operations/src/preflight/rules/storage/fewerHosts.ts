@@ -1,5 +1,6 @@
 import { holds } from '../../../clients/kubernetesObjects.js';
 import { findingsAbout, type Finding } from '../../../runtime/findings/finding.js';
+import { boundName } from '../../../runtime/findings/lossNames.js';
 import { SPREAD_COPIES } from '../../../runtime/findings/runbooks.js';
 import { person } from '../../../runtime/findings/ways.js';
 import { valueOf } from '../../../runtime/read.js';
@@ -85,7 +86,10 @@ function volumeFindings(
       next: person(`${advice}: ${SPREAD_COPIES}`),
     };
     return isLoss
-      ? blocker('volume-on-one-host', { ...details, lost: volumes.map(({ name }) => `oneHost:${name}`) })
+      ? blocker('volume-on-one-host', {
+          ...details,
+          lost: volumes.map(({ name, uid }) => boundName(`oneHost:${name}`, uid)),
+        })
       : warning('volume-on-fewer-hosts', details);
   });
 }

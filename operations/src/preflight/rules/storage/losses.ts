@@ -1,12 +1,14 @@
 import { partition } from 'es-toolkit/array/partition';
 import type { Settings } from '../../../runtime/contract/contract.js';
-import { acceptedBy, howToRestoreDisk, isLossAccepted } from '../../../storage/acceptance.js';
+import { acceptedBy, howToRestoreDisk, isLossAccepted, lossNameOf } from '../../../storage/acceptance.js';
 import type { LastCopy } from '../../../storage/backend.js';
 import { mayBeOnDataDisk } from '../../../storage/dataDisk.js';
 import { describeCopy, copyName } from '../../../storage/guard.js';
 import { findingsAbout, type Finding, type WayOut } from '../../../runtime/findings/finding.js';
 import { ended, named, sentence } from '../../../runtime/words.js';
-import { person } from '../../../runtime/findings/ways.js';
+import { howToAcceptLoss } from '../../../runtime/findings/loss.js';
+import { entriesNamed } from '../../../runtime/findings/lossNames.js';
+import { person, withText } from '../../../runtime/findings/ways.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -39,7 +41,8 @@ export function lossFindings(
         node,
         ...words,
         object: describeCopy(copy),
-        ...(isNameable && { lost: [copy.name] }),
+        ...(isNameable && { lost: [lossNameOf(copy)] }),
+        ...(copy.wholeSystem && { next: withWholeSystemLine(words.next, copy, settings) }),
       });
     }),
     ...[...byReason].map(([reason, copies]) => {
@@ -59,6 +62,12 @@ export function lossFindings(
       });
     }),
   ];
+}
+
+/** The line that gives up many volumes is only for an owner who has already written their name. */
+function withWholeSystemLine(next: WayOut, copy: LastCopy, { expendableVolumes = [] }: Settings): WayOut {
+  const isNamed = entriesNamed(copy.name, expendableVolumes).length > 0;
+  return isNamed ? withText(next, howToAcceptLoss([lossNameOf(copy)], expendableVolumes)) : next;
 }
 
 /** It was lost with a system disk that is gone, and its DaemonSet starts on any new node with an empty directory. */

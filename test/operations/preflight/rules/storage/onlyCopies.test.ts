@@ -60,7 +60,7 @@ describe('preflight of a node that has the only copy of data', () => {
       assert.equal(found.length, 1);
       const inPlace = change(world, 'w1', { action: 'upgrade' });
       assertBlocks(await preflight(world, [inPlace]), ...separated);
-      const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0'] };
+      const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0@*'] };
       assertBlocks(await preflight(world, [change(world, 'w1')], { settings }), ...separated);
     });
 
@@ -68,14 +68,14 @@ describe('preflight of a node that has the only copy of data', () => {
       pod({}, 'w2');
       const inPlace = change(world, 'w1', { action: 'upgrade' });
       assertBlocks(await preflight(world, [inPlace]), ...separated);
-      const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0'] };
+      const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0@*'] };
       assertBlocks(await preflight(world, [change(world, 'w1')], { settings }), ...separated);
     });
 
     it('blocks until a volume that is given up is deleted, unless its node leaves for good', async () => {
       const [refused] = await preflight(world, [change(world, 'w1')]);
       assert.match(refused?.next?.text ?? '', /delete its claim and its volume\.$/);
-      const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0'] };
+      const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['data/db-0@*'] };
       const blocked = async (how = {}) => blockers(await preflight(world, [change(world, 'w1', how)], { settings }));
       assert.match((await blocked()).join(), /lost-volume-in-the-way/);
       assert.deepEqual(await blocked({ action: 'remove' }), []);
@@ -114,7 +114,7 @@ describe('preflight of a node that has the only copy of data', () => {
     world.pod('plex', 'w1', { spec: { volumes } });
     const kept = change(world, 'w1', KEEPS_DISK);
     assertBlocks(await preflight(world, [kept]), 'pod-leaves-volume', 'default:/var/mnt/media ', 'default/plex', 'w1');
-    const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['default:/var/mnt/media'] };
+    const settings = { ...DEFAULT_SETTINGS, expendableVolumes: ['default:/var/mnt/media@*'] };
     assert.deepEqual(blockers(await preflight(world, [kept], { settings })), []);
   });
 });

@@ -11,6 +11,22 @@ export function lossNameOf({ name, uid, machine }: Pick<LastCopy, 'name' | 'uid'
   return boundName(name, uid, machine);
 }
 
+const GONE = 'gone ';
+
+/**
+ * Gives the copies on a VM that is gone another id, because a backup of that VM has the same machine id. The consent to delete
+ * the VM still counts after its deletion.
+ */
+export function withIdsOfGoneVm(copies: readonly LastCopy[], node: string, settings: Settings): LastCopy[] {
+  const isGone = settings.goneNodes?.includes(node) === true;
+  return copies.map((copy) => {
+    const { machine = '' } = copy;
+    return isGone && !machine.startsWith(GONE) && !isLossAccepted(copy, settings)
+      ? { ...copy, machine: GONE + machine }
+      : copy;
+  });
+}
+
 /** The entry of the stack file that accepts the loss of the volume, or that its CSI driver is not known. */
 export function acceptedBy(
   copy: LastCopy,

@@ -1,6 +1,6 @@
 import { PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step/step.js';
-import { acceptedBy, isLossAccepted, lossNameOf } from '../storage/acceptance.js';
+import { acceptedBy, isLossAccepted, lossNameOf, withIdsOfGoneVm } from '../storage/acceptance.js';
 import type { LastCopy } from '../storage/backend.js';
 import { sortLastCopies } from '../storage/dataDisk.js';
 import { describeCopy, type StorageSnapshot } from '../storage/guard.js';
@@ -20,7 +20,8 @@ import { lossFindings } from '../preflight/rules/storage/losses.js';
  */
 export async function refuseLastCopies(step: Step, storage: StorageSnapshot): Promise<void> {
   const { settings, node } = step;
-  const copies = await asGivenUp(step, storage.lastCopies(node.name, await otherMembersOut(step)));
+  const found = storage.lastCopies(node.name, await otherMembersOut(step));
+  const copies = await asGivenUp(step, withIdsOfGoneVm(found, node.name, settings));
   const kept = stepKeepsDisk(step) && copies.length > 0;
   const sorted = kept ? sortLastCopies(copies, await keptPlacesOf(step)) : { lost: copies, waiting: [] };
   const lost = sorted.lost.filter((copy) => !isLossAccepted(copy, settings));

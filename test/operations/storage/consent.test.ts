@@ -35,6 +35,17 @@ describe('the line that accepts a loss', () => {
       await home.firstStep();
     });
 
+  it('does not cover a VM from a backup, if it was printed while that VM was gone', async () => {
+    volume('first');
+    home.world.set({ goneNodes: ['w1'] });
+    await paste();
+    home.world.set({ goneNodes: [] });
+    await home.refuses('last-copy');
+    await paste();
+    home.world.set({ goneNodes: ['w1'] });
+    assert.doesNotMatch(await home.plan(), /blocker/);
+  });
+
   it('is refused without its id, and the blocker has the right line', async () => {
     volume('first');
     home.world.set({ expendableVolumes: ['default/photos'] });

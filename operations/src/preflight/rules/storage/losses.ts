@@ -1,6 +1,12 @@
 import { partition } from 'es-toolkit/array/partition';
 import type { Settings } from '../../../runtime/contract/contract.js';
-import { acceptedBy, howToRestoreDisk, isLossAccepted, lossNameOf } from '../../../storage/acceptance.js';
+import {
+  acceptedBy,
+  howToRestoreDisk,
+  isLossAccepted,
+  lossNameOf,
+  withIdsOfGoneVm,
+} from '../../../storage/acceptance.js';
 import type { LastCopy } from '../../../storage/backend.js';
 import { mayBeOnDataDisk } from '../../../storage/dataDisk.js';
 import { describeCopy, copyName } from '../../../storage/guard.js';
@@ -25,7 +31,7 @@ export function lossFindings(
   const machine = `the ${metal ? 'disks' : 'VM'} of ${node}`;
   const isGone = settings.goneNodes?.includes(node) === true;
   const [accepted, refused] = partition(
-    lost,
+    withIdsOfGoneVm(lost, node, settings),
     (copy) => isLossAccepted(copy, settings) || (isGone && isDaemonDirectory(copy)),
   );
   const isUnconfirmed = (copy: LastCopy): boolean => isUnreachable && mayBeOnDataDisk(copy);

@@ -95,7 +95,7 @@ describe('prox-ops inspect', () => {
     photosOn('w1');
     deploy(world, 'Deployment', 'web', ['w2']);
     budget(world, 'web', { disruptionsAllowed: 0, expectedPods: 1, desiredHealthy: 1 });
-    deploy(world, 'StatefulSet', 'redis', ['w3'], { volumes: [{ name: 'data', emptyDir: {} }] });
+    deploy(world, 'StatefulSet', 'redis', ['w3'], { ...writing('/data'), volumes: [{ name: 'v0', emptyDir: {} }] });
     deploy(world, 'Deployment', 'zigbee', ['w1'], { nodeSelector: { [HOST]: 'w1' }, ...writing('/var/zigbee') });
     world.pod('debug', 'w2', { metadata: { ownerReferences: [] } });
     const shown = await text();

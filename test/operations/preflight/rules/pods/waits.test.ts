@@ -13,6 +13,11 @@ const NEVER = { disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1, exp
 const ON_W1 = { nodeSelector: { 'kubernetes.io/hostname': 'w1' } };
 const NOT_READY = { conditions: [] };
 
+const emptyDir = (name: string) => ({
+  volumes: [{ name, emptyDir: {} }],
+  containers: [{ name: 'main', volumeMounts: [{ name, mountPath: '/srv' }] }],
+});
+
 describe('the plan of an untidy cluster', () => {
   let world: World;
 
@@ -211,9 +216,9 @@ describe('the plan of an untidy cluster', () => {
       'blocks for data in an emptyDir, and does not name scratch space',
       /^blocker StatefulSet default\/metrics: 'empty-dir-data-lost'(?!.*default\/[ab]\b)/s,
       () => {
-        deploy(world, 'Deployment', 'a', Array(6).fill('w1'), { volumes: [{ name: 'tmp', emptyDir: {} }] });
-        deploy(world, 'Deployment', 'b', ['w1'], { volumes: [{ name: 'work', emptyDir: {} }] });
-        deploy(world, 'StatefulSet', 'metrics', ['w1'], { volumes: [{ name: 'metrics-db', emptyDir: {} }] });
+        deploy(world, 'Deployment', 'a', Array(6).fill('w1'), emptyDir('tmp'));
+        deploy(world, 'Deployment', 'b', ['w1'], emptyDir('scratch'));
+        deploy(world, 'StatefulSet', 'metrics', ['w1'], emptyDir('metrics-db'));
       },
     ],
   ];
@@ -224,7 +229,7 @@ describe('the plan of an untidy cluster', () => {
     });
 
   it('names both the loss and the downtime of a workload that waits for its node', async () => {
-    deploy(world, 'StatefulSet', 'a', ['w1'], { ...ON_W1, volumes: [{ name: 'db', emptyDir: {} }] });
+    deploy(world, 'StatefulSet', 'a', ['w1'], { ...ON_W1, ...emptyDir('db') });
     assert.match(await plan(), /^blocker .*empty-dir-data-lost.*\nwarning .*down until w1/s);
   });
 

@@ -279,7 +279,16 @@ describe('workers that can be replaced at the same time', () => {
 
   it('do not hold all copies of a volume together, in any storage', () => {
     const place = 'device' as const;
-    const copy = { name: 'data/db-0', object: 'Longhorn volume pvc-1', usedBy: [], why: '', next: { text: '' }, place };
+    const copy = {
+      name: 'data/db-0',
+      uid: 'pvc-1',
+      machine: 'w1',
+      object: 'Longhorn volume pvc-1',
+      usedBy: [],
+      why: '',
+      next: { text: '' },
+      place,
+    };
     const both = {
       ...storage,
       lastCopies: (_: string, away: readonly string[] = []) => (away.includes('w2') ? [copy] : []),

@@ -34,7 +34,7 @@ describe('copies, counted by host', () => {
   /** A volume of a system that does not evacuate. */
   function replicated(nodes: string[], more: Partial<VolumeCopies> = {}): void {
     const copies = nodes.map((node) => ({ node, place: { path: '/var/lib/data' } }));
-    volume = { name: 'default/photos', object: 'volume pvc-1', usedBy: [], copies, ...more };
+    volume = { name: 'default/photos', uid: 'pvc-1', object: 'volume pvc-1', usedBy: [], copies, ...more };
   }
 
   async function snapshot() {

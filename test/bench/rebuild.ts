@@ -111,7 +111,15 @@ describe('destroying and rebuilding the production cluster of 15 nodes', () => {
     await destroyCluster('restored');
     loseDataDisks(engine, NODES);
     const armed = armedAgain(engine);
-    const rebuilt = await engine.proxOps('rebuild', '--yes', '--json', '--snapshot', snapshot);
+    const rebuilt = await engine.proxOps(
+      'rebuild',
+      '--yes',
+      '--json',
+      '--snapshot',
+      snapshot,
+      '--lose-disk',
+      NODES.join(),
+    );
     assert.equal(rebuilt.code, 4, rebuilt.output);
     for (const { stage, ms } of stagesOf(rebuilt)) note('restored', stage, ms);
     assert.match(rebuilt.output, /snapshot: restored/);

@@ -1,11 +1,18 @@
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { counted } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { tryRead } from '@prox-ops/operations/runtime/read';
+import { hasProxmox } from '../../../config/nodes/metal';
 import { planCluster } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import { proxmoxOf } from '../../engine/access/clients';
+import { wayToProxmox } from '../../engine/access/wayToProxmox';
 import { say, warn } from '../../../tools/print';
 import { confirmed } from '../ask';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks/policyPacks';
 import { Blocked, ExitCode } from '../../run/exit';
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
+import { emptyDataDisks, emptyDiskText, refuseEmptyDisks, restoringDisksText } from '../../features/rebuild/emptyDisks';
 import { refuseOldDataDisks } from '../../features/rebuild/emptyEtcd';
 import { missingNodes, rebuild } from '../../features/rebuild/rebuild';
 import { RecordFile, type RebuildRecord } from '../../features/rebuild/record';
@@ -41,6 +48,8 @@ export interface RebuildCommandOptions extends RunOptions, PolicyOptions {
   snapshot?: string;
   /** Start with an empty etcd, although a snapshot or data disks of the earlier cluster exist. */
   empty?: boolean;
+  /** The nodes that may get empty data disks without a confirmation prompt. */
+  loseDisk?: string[];
 }
 
 /** `prox-ops rebuild`: rebuilds a destroyed cluster with the same secrets, so that old credentials stay valid. */
@@ -60,6 +69,7 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
     if (options.json !== true) say(`Nothing to rebuild: every node exists. To check the cluster: ${proxOps('health')}`);
     return ExitCode.ok;
   }
+  await refuseDeadToken(stack, config);
   await refuseBeforePreview('rebuild', view);
   const etcd = snapshot === undefined ? 'with an empty etcd' : `with etcd from ${describeSnapshot(snapshot)}`;
   const question =
@@ -69,6 +79,14 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
     for (const warning of requireAddOnFiles(config, project.directory)) warn(warning);
     // A rebuild that has begun without a snapshot has passed this check.
     if (options.empty !== true && unfinished?.begun !== true) await refuseOldDataDisks(stack, config, state, 'rebuild');
+  }
+  // An unfinished rebuild has asked about the nodes that it has begun.
+  const asked = unfinished?.begun === true ? unfinished.made : [];
+  const unasked = missing.map((node) => node.name).filter((node) => !asked.includes(node) && !state.hasVm(node));
+  const emptyDisks = await emptyDataDisks(stack, config, unasked);
+  if (options.yes === true && options.empty !== true) {
+    const flags = options.snapshot === undefined ? [] : ['--snapshot', shellWord(options.snapshot)];
+    refuseEmptyDisks(emptyDisks, options.loseDisk?.flatMap((list) => list.split(',')) ?? [], flags);
   }
   const programDigest = planPorts(stack).programDigest(stack);
   // After a correction of the stack file, a node that an interrupted rebuild has begun may get another VM.
@@ -84,15 +102,28 @@ export async function rebuildCommand(options: RebuildCommandOptions): Promise<Ex
       ? ''
       : `A VM that an earlier run has made is deleted if the stack file now asks for another.${doubts}\n`;
   const losses = await usersLossesOfRebuild(stack, state);
-  const ofUser = usersLossLines(losses).map((line) => `${line}\n`);
-  if (!(await confirmed(mayLose + ofUser.join('') + question, name, options.yes))) return ExitCode.interrupted;
+  const ofDisks = emptyDisks.length === 0 ? [] : [...emptyDisks.map(emptyDiskText), restoringDisksText()];
+  const lost = [...ofDisks, ...usersLossLines(losses)].map((line) => `${line}\n`);
+  if (!(await confirmed(mayLose + lost.join('') + question, name, options.yes))) return ExitCode.interrupted;
   return inSession({ project, stack, command: 'rebuild', options }, async (session) => {
+    for (const disk of emptyDisks) session.log.notice(disk.node, emptyDiskText(disk));
     const consents = consentsTo(session.log, begun, losses);
     await reconcileFirst(stack, session, options.yes);
     await (await PlannedFiles.read(project)).record();
     const policyPacks = packsFor(options, session.log);
     return rebuild({ stack, config, held, policyPacks, programDigest, record, snapshot, consents }, session);
   });
+}
+
+/** A new Proxmox does not know the token of the old one. */
+async function refuseDeadToken(stack: Stack, config: StackConfig): Promise<void> {
+  if (!hasProxmox(config)) return;
+  const proxmox = await proxmoxOf(stack, config);
+  const answer = await tryRead(() => proxmox.get('/version'));
+  if ('trouble' in answer && answer.status === 401)
+    throw new Blocked(
+      `The cluster is not rebuilt, because Proxmox refuses the API token (HTTP 401). ${wayToProxmox(answer)}`,
+    );
 }
 
 /** Only a stack that has resources of the user needs a preview before the confirmation. */

@@ -42,6 +42,8 @@ const NO_SCHEMATIC = /failed to (?:create|update) schematic:?\s*([^]*)/;
 /** The Proxmox provider lets the host ask for the size of an image, and then download it. */
 const NO_IMAGE = /(?:error in GetQueryURLMetadata|Could not download file '[^']*', unexpected error): ([^]*)/;
 
+const REFUSED_TOKEN = /received an HTTP 401 response/;
+
 /** The engine reports that error twice: once with this summary at its end. */
 const IMAGE_SUMMARY = /: Error (?:downloading file from url|initiating file download)$/;
 const DOWNLOAD_TASK = /^[^"]*task "UPID:([^:]+):[^"]*" failed to complete with exit code: /;
@@ -51,6 +53,15 @@ const TASK_ERROR = /\s+TASK ERROR: .*/;
 /** Whether the error of the Talos provider says that the machine has got its configuration, and has found it invalid. */
 export function isRejectedByTalos(message: string): boolean {
   return message.includes('rpc error: code = InvalidArgument');
+}
+
+/** The Proxmox provider reports it as a failure of whatever it was doing. */
+function withTokenAdvice(message: string): string {
+  if (!REFUSED_TOKEN.test(message)) return message;
+  return (
+    'Proxmox has refused the API token (HTTP 401), so it was deleted or has expired. Save the current token in the ' +
+    'private folder, in PROXMOX_VE_API_TOKEN or as the secret proxmoxToken, and run the same command again.'
+  );
 }
 
 /** The providers' errors name neither the image factory, nor who has asked it. */
@@ -107,7 +118,11 @@ export function passphraseProblem(output: string, environment: NodeJS.ProcessEnv
 /** Replaces the many messages about a killed engine or provider with one line that names the next step. */
 export function plainFailure(reported: string[], cause: string): string[] {
   const causes = reported.filter((message) => !CANCELLED_POLICY.test(message));
-  const messages = (causes.length > 0 ? causes : reported).map(withoutFrame).map(withImageAdvice).map(withAdvice);
+  const messages = (causes.length > 0 ? causes : reported)
+    .map(withoutFrame)
+    .map(withTokenAdvice)
+    .map(withImageAdvice)
+    .map(withAdvice);
   const engine = ENGINE_ENDED.exec(cause)?.[1];
   const provider = messages.map((message) => PROVIDER_ENDED.exec(message)?.[1]).find((path) => path !== undefined);
   const broken = messages.some((message) => CALL_BROKEN.test(message));

@@ -11,11 +11,8 @@ import {
 } from '../vms/interruptedCreations';
 import { StackState } from '../state/state';
 import { changeState } from '../state/stateChange';
-import { valueAt } from '../../../config/reading/values';
-import { proxmoxToken } from '../access/access';
-import { type Deployment, plain } from '../state/deployment';
-import { withTokenSince } from './credentials';
-import { withToken } from './restored';
+import type { Deployment } from '../state/deployment';
+import { withCurrentToken } from './proxmoxToken';
 import { settleDiskCopies } from './diskCopies';
 import { forgetLostHosts, noteDeletedVms } from './goneVms';
 import { followMovedDisks } from './movedDisks';
@@ -147,25 +144,9 @@ export async function reconcile(options: ReconcileOptions): Promise<InterruptedC
       if (one.urn !== undefined) state.markDeleted(one.urn);
     }
     const corrected = placed + interruptedVms.length + (await correct(CORRECTIONS, { ...context, state })) > 0;
-    const renewed = found && (await withCurrentToken(stack, state.withoutPending() as Deployment));
+    const renewed = await withCurrentToken(stack, state.withoutPending() as Deployment);
     if (renewed) report('the new API token of Proxmox is recorded in the state');
     return renewed ?? (corrected ? state.withoutPending() : undefined);
   });
   return kept;
-}
-
-/** A node leaves with the token that it has in the state. Call it when Proxmox has accepted the current one. */
-async function withCurrentToken(stack: Stack, state: Deployment): Promise<Deployment | undefined> {
-  const current = await proxmoxToken(stack);
-  const held = (state.deployment.resources ?? []).map(({ outputs }) =>
-    valueAt(plain(outputs?.['access']), ['proxmoxToken']),
-  );
-  const old = [...new Set(held)].filter(
-    (token): token is string => typeof token === 'string' && ![current, ''].includes(token),
-  );
-  if (old.length === 0) return undefined;
-  return withTokenSince(
-    old.reduce((all, token) => withToken(all, token, current), state),
-    new Date(),
-  );
 }

@@ -24,6 +24,7 @@ export function testSnapshotRebuild(engine: EngineLab, nodes: string[], credenti
     let old: Credentials;
     let snapshot: string;
     /** Volumes whose replicas were all on lost data disks, and the others. */
+    let withoutDisk: string;
     let volumes: { lost: string[]; kept: string[] };
 
     before(async () => {
@@ -117,6 +118,7 @@ export function testSnapshotRebuild(engine: EngineLab, nodes: string[], credenti
       assert.deepEqual(machines(), []);
       const holders = replicas.filter(({ resource }) => resource === replicas[0]?.resource).map(({ node }) => node);
       loseDataDisks(engine, holders);
+      withoutDisk = holders.join(',');
       const kept = new Set(replicas.filter(({ node }) => !holders.includes(node)).map(({ resource }) => resource));
       const lost = new Set(replicas.map(({ resource }) => resource).filter((resource) => !kept.has(resource)));
       volumes = { lost: [...lost].sort(), kept: [...kept] };
@@ -124,7 +126,9 @@ export function testSnapshotRebuild(engine: EngineLab, nodes: string[], credenti
     });
 
     it('resumes only with the same snapshot after a kill', async () => {
-      await killAfter(engine, 'vm.started', 'rebuild', '--yes', '--snapshot', snapshot);
+      const rebuild = ['rebuild', '--yes', '--snapshot', snapshot];
+      await assertRefused(engine.proxOps(...rebuild), /gets an empty data disk[^]*--lose-disk/);
+      await killAfter(engine, 'vm.started', ...rebuild, '--lose-disk', withoutDisk);
       assert.equal(statSync(record()).mode & 0o777, 0o600);
       await assertRefused(engine.proxOps('up'), /prox-ops rebuild --snapshot/);
       const other = join(engine.project, 'other.db');

@@ -32,8 +32,9 @@ function testHistory(history: Step[]): void {
     it(`reaches no dead end in step ${index + 1}: ${step.does}`, () => owner.take(step));
 
   it('ends with a cluster that passes verify', async () => {
-    // As verify advises: it wants a snapshot of etcd, and a backup job for the data disks.
+    // As verify advises: it wants a snapshot of etcd, a copy of the keys, and a backup job for the data disks.
     await site.cluster.succeeds('snapshot');
+    await site.cluster.succeeds('secrets', 'export', 'for-verify.yaml');
     const { lab } = site.cluster.engine;
     const vmid = lab
       .status()

@@ -70,6 +70,10 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
 async function moveStateOut(directory: string, dialog: Dialog): Promise<ExitCode> {
   await moveState(directory, dialog);
   say(privateFolderText(directory));
+  say(
+    'A backup of the project no longer has the state or the keys of the cluster. Add that folder to your backups, and ' +
+      `keep an archive on another machine: ${proxOps('backup FILE')}`,
+  );
   return ExitCode.ok;
 }
 

@@ -1,9 +1,10 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { resolve } from 'node:path';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
-import { say, sayResult } from '../../../tools/print';
-import { Blocked, ExitCode } from '../../run/exit';
-import { openStack } from '../../engine/project/project';
+import { say, sayResult, warn } from '../../../tools/print';
+import { Blocked, ExitCode, messageOf } from '../../run/exit';
+import { openStack, type Project } from '../../engine/project/project';
+import { noteKeyBackup } from '../../features/backup/keyBackup';
 import { inSession } from '../inSession';
 import { agesOf, ROTATION_DAYS, agesText } from '../../features/secrets/ages';
 import { fingerprint, type SecretsBundle } from '../../features/secrets/bundle';
@@ -36,6 +37,7 @@ export async function secretsExportCommand(file: string, options: ExportOptions)
     const path = resolve(file);
     const { recipient: recipients = [] } = options;
     await writeCopy(held.bundle, config.cluster.name, { file: path, recipients });
+    await noteCopy(project, held, path);
     const how =
       recipients.length === 0 ? 'in plain text that only you can read' : `encrypted for ${recipients.join(', ')}`;
     log.progress(
@@ -45,12 +47,20 @@ export async function secretsExportCommand(file: string, options: ExportOptions)
   });
 }
 
-/** `prox-ops secrets check FILE`: checks that a copy is complete and belongs to this cluster. Changes nothing. */
+/** `prox-ops secrets check FILE`: checks that a copy is complete and belongs to this cluster, and notes it for `verify`. */
 export async function secretsCheckCommand(file: string, options: ImportOptions): Promise<void> {
-  const stack = await openStack(projectFrom(options));
-  const held = await requireSecrets(stack);
+  const project = projectFrom(options);
+  const held = await requireSecrets(await openStack(project));
   mustBeSame(file, await copyFrom(file, options), held.bundle);
+  await noteCopy(project, held, resolve(file));
   say(`${file} is complete, and has the secrets of this stack (Talos CA ${fingerprint(held.bundle)}).`);
+}
+
+/** The copy is good also for a user who may not write to the backend. */
+async function noteCopy(project: Project, { bundle }: HeldSecrets, path: string): Promise<void> {
+  await noteKeyBackup(project, bundle, path).catch((error: unknown) =>
+    warn(`prox-ops verify will not count this copy, because it could not be noted: ${messageOf(error)}`),
+  );
 }
 
 /** `prox-ops secrets import FILE`: restores the secrets of a stack whose state was lost. */

@@ -11,6 +11,9 @@ import { ExitCode } from '../../run/exit';
 import { comparedChecks } from '../../features/verify/machines';
 import { checksText } from '../../show/checks';
 import { openWithConfig, type CommonOptions } from './options';
+import type { Check } from '@prox-ops/operations/cluster/check';
+import { requireSecrets } from './secrets';
+import { keyBackupCheck } from '../../features/backup/keyBackup';
 import { keptBackup } from '../../features/backup/lastBackup';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { clusterPorts } from '../../engine/access/ports';
@@ -25,15 +28,19 @@ import { kubeconfigClient, talosClient } from '../../engine/state/stateEntries';
 /** `prox-ops verify`: compares the cluster with the stack file and shows the source of each failure. Changes nothing. */
 export async function verifyCommand(options: CommonOptions): Promise<ExitCode> {
   const { project, stack } = await openWithConfig(options);
-  const report = await verificationOf(stack, await keptBackup(project));
+  const report = await verificationOf(stack, await keptBackup(project), [
+    keyBackupCheck(project, () => requireSecrets(stack)),
+  ]);
   const { warnings = [], ...checked } = report;
   sayResult(options, { ...checksJson(checked), warnings: warnings.map(published) }, checksText(report, true));
   return report.ok ? ExitCode.ok : ExitCode.blocked;
 }
 
+/** @param ofProject the checks that need more than the stack. */
 export async function verificationOf(
   stack: Stack,
   lastBackup: Awaited<ReturnType<typeof keptBackup>>,
+  ofProject: Check[] = [],
 ): Promise<Verification> {
   const view = new StackView(stack);
   const [config, access, cluster] = [await view.config(), await view.access(), await view.cluster()];
@@ -44,7 +51,7 @@ export async function verificationOf(
   // The checks that need the comparison report why it has failed.
   const diagnosis = await comparing.catch(() => diagnoseCluster(view));
   const { stackFile, ...compared } = comparedChecks(config, () => comparing);
-  const checks = [...clusterChecks(expected, talos(access.talosconfig), compared), stackFile];
+  const checks = [...clusterChecks(expected, talos(access.talosconfig), compared), ...ofProject, stackFile];
   const context = { view: cluster, session: cluster.session, access, settings: stepSettings(config), clock };
   const unchecked = withoutApi(checks, diagnosis);
   if (unchecked) return unchecked;

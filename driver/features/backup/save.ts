@@ -23,11 +23,12 @@ import { keepSnapshotsOutOfGit } from '../../run/outOfGit';
 import { bytesText } from '../../run/format';
 import type { SavedBackup } from '../../run/results';
 import { secrets } from '../../run/secretFilter';
-import { bundleText, fingerprint } from '../secrets/bundle';
+import { bundleText, fingerprint, type SecretsBundle } from '../secrets/bundle';
 import { heldSecrets } from '../secrets/held';
 import { stackConfig } from '../../stack/stackFile';
 import { type Archive, type Bytes, packArchive, type ArchivedSnapshot, snapshotFrom, unpackArchive } from './archive';
 import { decrypt, encrypt, encrypterFor, type EncryptionKey } from './encryption';
+import { noteKeyBackup } from './keyBackup';
 import { lastBackup } from './lastBackup';
 import { projectContents } from './projectFiles';
 import { archiveName, type ArchiveLocation, pruneArchives, ReadFailure, storedBytes } from './store';
@@ -71,7 +72,8 @@ async function save(project: Project, view: StackView<Stack>, { place, key, keep
   const folder = await scratchFolder(settingsOfSteps(stack, config).snapshotDirectory);
   try {
     const { files, lacks } = projectContents(project, config);
-    const archive: Archive = { ...(await collect(project, view, folder)), files };
+    const { bundle, ...collected } = await collect(project, view, folder);
+    const archive: Archive = { ...collected, files };
     // A cluster without an API server needs a backup, too.
     const flux = await fluxText(stack).catch(warn('The objects of Flux are only in its etcd snapshot'));
     if (flux) archive.flux = flux;
@@ -79,6 +81,7 @@ async function save(project: Project, view: StackView<Stack>, { place, key, keep
     const bytes = await writeArchive(archive, { store, name }, key);
     const last = { address: store.address(name), created: archive.manifest.created };
     await lastBackup(project).write(last).catch(warn('prox-ops status will not show it'));
+    await noteKeyBackup(project, bundle, last.address, last.created).catch(warn('prox-ops verify may not count it'));
     const pruned =
       keep === undefined ? [] : await pruneArchives(store, name, keep).catch(warn('Old archives were not removed'));
     return { ...last, bytes, files: files.map(({ path }) => path), lacks, pruned: pruned ?? [], warnings };
@@ -138,7 +141,11 @@ export async function writeArchive(
 }
 
 /** @param folder for the snapshot. */
-async function collect(project: Project, view: StackView<Stack>, folder: string): Promise<Omit<Archive, 'files'>> {
+async function collect(
+  project: Project,
+  view: StackView<Stack>,
+  folder: string,
+): Promise<Omit<Archive, 'files'> & { bundle: SecretsBundle }> {
   const { stack } = view;
   const { config, state } = await view.configAndState();
   const held = await heldSecrets(stack);
@@ -159,6 +166,7 @@ async function collect(project: Project, view: StackView<Stack>, folder: string)
     },
     access: { proxmoxToken: await proxmoxToken(stack), passphrase: await exactPassphrase(project) },
     state: state.withoutPending() as Deployment,
+    bundle: held.bundle,
     secrets: bundleText(held.bundle),
     etcd: await etcdSnapshot(stack, cluster, state.controlPlanes(), folder),
   };

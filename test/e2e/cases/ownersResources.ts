@@ -26,6 +26,7 @@ export function testOwnersResources(engine: EngineLab): void {
 
     it('has only the nodes in status, verify and orphans, and nothing to plan', async () => {
       await engine.exits(0, 'snapshot');
+      await engine.exits(0, 'secrets', 'export', 'for-verify.yaml');
       for (const command of ['status', 'verify', 'orphans'])
         assert.doesNotMatch(await engine.exits(0, command, '--json'), /nas|"vm[iI]d": ?50\d/);
       await engine.exits(0, 'plan', '--exit-code');

@@ -27,17 +27,18 @@ export function testVerify(engine: EngineLab): void {
     return Object.fromEntries(failed) as Record<string, string>;
   }
 
-  it('reports only the missing etcd snapshot of a new cluster', async () => {
+  it('reports only that a new cluster has no etcd snapshot and no backup of its keys', async () => {
     const found = await failures();
-    assert.deepEqual(Object.keys(found), ['etcd snapshots'], JSON.stringify(found));
+    assert.deepEqual(Object.keys(found), ['etcd snapshots', 'key backup'], JSON.stringify(found));
   });
 
-  it('passes once a snapshot exists, and has the source of each result in its JSON', async () => {
+  it('passes once both exist, and has the source of each result in its JSON', async () => {
     const absolute = join(engine.project, 'elsewhere');
     editStack(engine, (document) => document.setIn(['config', 'prox-ops:rollout', 'snapshotDirectory'], absolute));
     const snapshot = await engine.proxOps('snapshot');
     assert.equal(snapshot.code, 0, snapshot.output);
     assert.match(readdirSync(absolute).join(), /^etcd-.*\.db/);
+    await engine.exits(0, 'secrets', 'export', 'for-verify.yaml');
     const { code, output } = await engine.proxOps('verify');
     assert.equal(code, 0, output);
 

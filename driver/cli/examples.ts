@@ -67,6 +67,7 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
   talosconfig: [
     ['talosconfig --merge', 'use the cluster with talosctl'],
     ['talosconfig home.talosconfig', 'write a separate file'],
+    ['talosconfig ups.yaml --with-token', 'save all that shutdown and start need'],
   ],
   'secrets ages': [['secrets', 'show which secrets are due for renewal']],
   'secrets export': [['secrets export copy.age --recipient age1...', 'save an encrypted copy']],

@@ -19,6 +19,7 @@ import { callingScript } from '../run/script';
 import { secrets } from '../run/secretFilter';
 import { logOpened, type RunSession, withFinishedEvent } from '../run/session';
 import { expireOldFiles } from '../features/expiry/afterRun';
+import { renewPowerFiles } from '../features/power/powerFile';
 import { renewIfDue } from '../features/secrets/renewal';
 import { jsonView, liveView, plainView, type View } from '../show/live';
 import { Notifier } from '../show/notify/notifier';
@@ -57,6 +58,9 @@ type Ending = ExitCode | { done: string } | { continues: ExitCode };
 
 /** These must not wait for a cluster that may be gone. */
 const WITHOUT_RENEWAL = ['destroy', 'rebuild', 'restore-disk', 'catch-up', 'secrets accept'];
+
+/** These record another token or other certificates in the state. */
+const RENEWING = ['up', 'roll', 'rebuild', 'secrets rotate', 'secrets accept'];
 
 /** These must not wait for Proxmox, or leave no cluster that would need it. */
 const WITHOUT_PROXMOX = ['shutdown', 'destroy', 'backup', 'snapshot'];
@@ -109,6 +113,7 @@ export async function inSession(
         // The command itself reports a Proxmox that does not answer, and the next run tries again.
         if (!WITHOUT_PROXMOX.includes(command)) await rememberMembers(project).catch(() => undefined);
         const ending = await act(session);
+        if (RENEWING.includes(command)) await renewPowerFiles(project, log);
         if (typeof ending === 'number' || !('continues' in ending)) return ending;
         continues = true;
         view.close();

@@ -283,6 +283,7 @@ function wholeCluster(program: Command): void {
     .addOption(
       new Option('--empty', 'start with an empty etcd, although a snapshot or data disks exist').conflicts('snapshot'),
     )
+    .option('--lose-disk <nodes>', 'with --yes, continue although these nodes get empty data disks', collectRepeated)
     .option('--identity <file>', 'age identity, for an encrypted copy')
     .action(lazyAction(async () => (await import('./commands/rebuild.js')).rebuildCommand));
   withConfirmOptions(withAuditOptions(program.command('orphans')))
@@ -302,9 +303,11 @@ function clientConfigs(program: Command): void {
   clientConfig('kubeconfig', 'kubectl', 'KUBECONFIG, or ~/.kube/config').action(
     lazyAction(async () => (await import('./commands/clientConfig.js')).kubeconfigCommand),
   );
-  clientConfig('talosconfig', 'talosctl', 'TALOSCONFIG, or ~/.talos/config').action(
-    lazyAction(async () => (await import('./commands/clientConfig.js')).talosconfigCommand),
-  );
+  clientConfig('talosconfig', 'talosctl', 'TALOSCONFIG, or ~/.talos/config')
+    .addOption(
+      new Option('--with-token', 'also save the token of Proxmox, for shutdown and start').conflicts(['merge', 'name']),
+    )
+    .action(lazyAction(async () => (await import('./commands/clientConfig.js')).talosconfigCommand));
 }
 
 function secretsCommands(program: Command): void {

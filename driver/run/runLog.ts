@@ -1,5 +1,5 @@
 import { LEFT_TO_DO } from '@prox-ops/operations/runtime/findings/leftToDo';
-import { appendFileSync, mkdirSync } from 'node:fs';
+import { appendFileSync, lchownSync, mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { EVENT_VERSION, type LoggedEvent, type RunEvent } from './events';
 import { StoppedBeforeChange } from './exit';
@@ -26,18 +26,25 @@ export class RunLog {
   private unwritten = '';
   private hasNotedChange = false;
 
-  /** @throws CommandError if the file cannot be written: no run starts without an event log. */
+  /**
+   * @param file optional: for a rescue, which must work on a read-only disk, and may run as root in another user's project.
+   * @throws CommandError if a required file cannot be written.
+   */
   constructor(
     project: string,
     private readonly runId: string,
     private readonly filter: SecretFilter = secrets,
+    file: 'required' | 'optional' = 'required',
   ) {
     const runs = runsDirectory(project);
     this.file = join(runs, `${runId}.jsonl`);
     try {
-      mkdirSync(runs, { recursive: true, mode: 0o700 });
+      const created = mkdirSync(runs, { recursive: true, mode: 0o700 });
       appendFileSync(this.file, '', { mode: 0o600 });
+      if (file === 'optional') giveToOwner(project, [...(created === undefined ? [] : [created, runs]), this.file]);
     } catch (error) {
+      // The first event reports it.
+      if (file === 'optional') return;
       throw new StoppedBeforeChange(`Cannot write the event log ${this.file}: ${(error as Error).message}.`);
     }
   }
@@ -117,6 +124,12 @@ export class RunLog {
         : undefined;
     }
   }
+}
+
+/** The owner's later commands read every event log. */
+function giveToOwner(project: string, paths: string[]): void {
+  const { uid, gid } = statSync(project);
+  if (process.getuid?.() === 0) for (const path of paths) lchownSync(path, uid, gid);
 }
 
 /** A node counts from its start, unless its first step has refused. */

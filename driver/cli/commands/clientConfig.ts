@@ -4,7 +4,8 @@ import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { parseDocument, type Document } from 'yaml';
 import { say } from '../../../tools/print';
-import { readableStack } from '../../engine/project/project';
+import { type Project, readableStack } from '../../engine/project/project';
+import { isPowerFile, savePowerFile } from '../../features/power/powerFile';
 import { validCredentials } from '../../features/secrets/renewal';
 import { Blocked, CommandError } from '../../run/exit';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
@@ -17,6 +18,7 @@ export interface ClientConfigOptions extends CommonOptions {
   merge?: boolean;
   name?: string;
   overwrite?: boolean;
+  withToken?: boolean;
 }
 
 /** `prox-ops kubeconfig [file]`: prints the administrator's kubeconfig, or writes or merges it into a file. */
@@ -26,12 +28,18 @@ export const talosconfigCommand = commandFor(TALOSCONFIG);
 
 function commandFor(kind: ClientConfig) {
   return async (file: string | undefined, options: ClientConfigOptions): Promise<void> => {
-    const text = await validCredentials(readableStack(projectFrom(options)), kind.output);
+    if (options.withToken === true && file === undefined)
+      throw new CommandError(`--with-token needs a file: ${proxOps('talosconfig FILE --with-token')}`);
+    const project = projectFrom(options);
+    const text = await validCredentials(readableStack(project), kind.output);
     if (typeof text !== 'string')
       throw new CommandError(
         `There is no ${kind.output}, because the cluster is not built yet. To build it: ${proxOps('up')}`,
       );
     const { merge = false, name } = options;
+    // A file that is only saved again must not lose its token.
+    if (file !== undefined && kind === TALOSCONFIG && !merge && (options.withToken ?? isPowerFile(file)))
+      return saveForPower(project, resolve(file), text, options);
     const printed: Document = parseDocument(text);
     const own = name === undefined ? printed : kind.rename(printed, name);
     if (file === undefined && !merge) {
@@ -39,6 +47,21 @@ function commandFor(kind: ClientConfig) {
       process.stdout.write(options.json === true ? `${JSON.stringify(own.toJS(), null, 2)}\n` : own.toString());
     } else saveCredentials(kind, own, resolve(file ?? kind.defaultFile(process.env)), options);
   };
+}
+
+async function saveForPower(
+  project: Project,
+  file: string,
+  talosconfig: string,
+  options: ClientConfigOptions,
+): Promise<void> {
+  if (existsSync(file) && options.overwrite !== true)
+    throw new Blocked(`${file} already exists. Add --overwrite to replace it.`);
+  await savePowerFile(project, file, talosconfig);
+  say(
+    `The credentials for Talos and Proxmox were saved in ${file}. Runs in this folder keep them current.\n` +
+      `To stop the cluster with them: ${proxOps(`shutdown --yes --talosconfig ${shellWord(file)}`)}`,
+  );
 }
 
 /** Writes the credentials to a file with mode 0600. @throws CommandError if that would lose another cluster. */

@@ -2,6 +2,8 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
+import { omit } from 'es-toolkit/object/omit';
 import { stringify } from 'yaml';
 import { toolErrorLine } from '@prox-ops/operations/runtime/processes/toolError';
 import { readSavedText } from '../../../config/reading/textFile';
@@ -17,29 +19,34 @@ import { Blocked, CommandError, messageOf } from '../../run/exit';
 import { keepOutOfGit } from '../../run/outOfGit';
 import { secrets } from '../../run/secretFilter';
 import { answerWithin } from '../../run/answerWithin';
+import { clusterPorts } from '../../engine/access/ports';
+import { POWER_KEY, type PowerSection, powerSectionIn, savingPowerFile } from './powerFile';
 
 /** Milliseconds. A bucket may be behind a switch that has no power, or in the cluster itself. */
 const STATE_ANSWERS = 10_000;
 /** Further milliseconds for `start`, if only the state has a credential. After a power cut, everything is slow. */
 const LATE_STATE = 120_000;
+/** Milliseconds. Proxmox delays the refusal of a token by three seconds. */
+const TOKEN_CHECK = 5_000;
 
 /**
  * The credentials for `shutdown` and `start`. The state is only the first place to look. What is not found is empty.
- * @param file `--talosconfig`: then the state is not read.
+ * @param given the file of `--talosconfig`: then the state is not read.
  * @param mayWait false while a battery runs down. @throws CommandError if there are none at all.
  */
 export async function powerAccess(
   stack: ReadableStack,
   config: StackConfig,
-  file: string | undefined,
+  given: GivenFile | undefined,
   report: (message: string) => void,
   mayWait = false,
   ofState = talosAccess,
 ): Promise<ClusterAccess> {
-  const given = file === undefined ? undefined : readTalosconfig(file, config.cluster.name, false);
+  const { name } = config.cluster;
+  const tokenOfStack = (): Promise<string> => findToken(proxmoxToken(stack), report, mayWait);
   const [talosconfig, token] = await Promise.all([
-    given ?? findPowerTalosconfig(ofState(stack), config.cluster.name, report, mayWait),
-    hasProxmox(config) ? findToken(proxmoxToken(stack), report, mayWait) : '',
+    given ? withContext(given, name, false) : findPowerTalosconfig(ofState(stack), name, report, mayWait),
+    hasProxmox(config) ? savedToken(stack, config, given, report).then((saved) => saved ?? tokenOfStack()) : '',
   ]);
   if (talosconfig === '' && token === '')
     throw new Blocked(
@@ -55,6 +62,24 @@ export async function powerAccess(
     proxmoxToken: token,
     ...(config.linstor && { linstor: linstorAccess(config.linstor) }),
   };
+}
+
+/** Undefined if the file has none, or one that was deleted since. The owner's own shell may have its successor. */
+async function savedToken(
+  stack: ReadableStack,
+  { proxmox: { endpoint } }: StackConfig,
+  given: GivenFile | undefined,
+  report: (message: string) => void,
+): Promise<string | undefined> {
+  const token = given?.section?.proxmoxToken;
+  if (!token) return undefined;
+  const isRefused = await answerWithin(clusterPorts(stack).proxmox(endpoint, token).get('/version'), TOKEN_CHECK).then(
+    () => false,
+    (error: unknown) => error instanceof ProxmoxError && error.status === 401,
+  );
+  if (!isRefused) return token;
+  report(`Proxmox refuses the token in ${given.file} (HTTP 401). To renew it: ${savingPowerFile(given.file)}`);
+  return undefined;
 }
 
 export async function findToken(
@@ -99,21 +124,43 @@ export async function findPowerTalosconfig(
 
 /** Selects the context of the cluster. @param required false if the current context may be used instead. */
 export function readTalosconfig(file: string, cluster: string, required: boolean): string {
-  const wrong = (problem: string): CommandError =>
-    new CommandError(`${file} ${problem}. To save the talosconfig of this cluster: ${proxOps('talosconfig FILE')}`);
+  return withContext(readGivenFile(file), cluster, required);
+}
+
+export interface GivenFile {
+  file: string;
+  /** Without the section of prox-ops. */
+  talosconfig: Record<string, unknown>;
+  section: PowerSection | undefined;
+}
+
+/** Reads it once, because it may be a pipe. @throws CommandError if it is no talosconfig. */
+export function readGivenFile(file: string): GivenFile {
   let values: unknown;
   try {
     values = firstValues(readSavedText(file, 'a talosconfig'));
   } catch (error) {
-    throw wrong(`is not a talosconfig: ${messageOf(error).replace(/\.$/, '')}`);
+    throw wrongFile(file, `is not a talosconfig: ${messageOf(error).replace(/\.$/, '')}`);
   }
-  const { contexts } = mapping(values);
-  if (!isMapping(contexts)) throw wrong('is not a talosconfig');
-  const text = stringify({ ...mapping(values), ...(cluster in contexts && { context: cluster }) }, { lineWidth: 0 });
+  if (!isMapping(mapping(values)['contexts'])) throw wrongFile(file, 'is not a talosconfig');
+  const section = powerSectionIn(values);
+  // prox-ops has done that for a file that it wrote, and Git may refuse to answer another user.
+  if (!section) keepOutOfGit(file);
+  return { file, talosconfig: omit(mapping(values), [POWER_KEY]), section };
+}
+
+function withContext({ file, talosconfig }: GivenFile, cluster: string, required: boolean): string {
+  const hasContext = cluster in mapping(talosconfig['contexts']);
+  const text = stringify({ ...talosconfig, ...(hasContext && { context: cluster }) }, { lineWidth: 0 });
   secrets.addDocument(text);
-  keepOutOfGit(file);
-  if (required && !(cluster in contexts)) throw wrong(`has no context named ${cluster}`);
+  if (required && !hasContext) throw wrongFile(file, `has no context named ${cluster}`);
   return text;
+}
+
+function wrongFile(file: string, problem: string): CommandError {
+  return new CommandError(
+    `${file} ${problem}. To save the talosconfig of this cluster: ${proxOps('talosconfig FILE')}`,
+  );
 }
 
 /** @throws Error if it takes longer than a power cut allows. */

@@ -14,6 +14,8 @@ import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
 import type { RunSession } from '../../run/session';
 import { blockerLines, refusalText } from '../../show/findings';
 import { stackConfig } from '../../stack/stackFile';
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
+import { savingPowerFile } from './powerFile';
 import { changeAsUnit, type ShutdownUnit } from './unit';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import type { UnknownVm } from '@prox-ops/operations/diagnosis/facts';
@@ -29,6 +31,10 @@ export interface PowerRun extends Pick<RunSession, 'log' | 'runId' | 'holder'> {
   access: ClusterAccess;
   /** The machines that exist, if the state can be read. The stack file may have edits that no rollout has made yet. */
   built?: NodeTarget[] | undefined;
+  /** The file of `--talosconfig`. */
+  file?: string | undefined;
+  /** Set for a start that has no talosctl. */
+  whyNoTalosctl?: string;
 }
 
 /**
@@ -56,7 +62,8 @@ export async function shutDownCluster(run: PowerRun, seconds: number): Promise<E
   if (left.length > 0) throw new CommandError(left.join('\n'), ExitCode.outOfService);
   const first =
     manualStart === undefined ? 'To start them' : `To start them, switch on ${withoutVm(machines)}, and run`;
-  notice(`All nodes are off. ${first}: ${proxOps('start')}`);
+  const flags = run.file === undefined ? '' : ` --talosconfig ${shellWord(run.file)}`;
+  notice(`All nodes are off. ${first}: ${proxOps(`start${flags}`)}`);
   return ExitCode.ok;
 }
 
@@ -97,11 +104,20 @@ export async function startCluster(run: PowerRun): Promise<ExitCode> {
       'No node was started, because there is no talosconfig to check the nodes with. Pass --talosconfig FILE.',
     );
   if (proxmoxToken === '' && proxmoxEndpoint !== '')
-    throw new Blocked('No node was started, because there is no token for Proxmox. Set PROXMOX_VE_API_TOKEN.');
+    throw new Blocked(
+      'No node was started, because there is no token for Proxmox. Set PROXMOX_VE_API_TOKEN, or pass --talosconfig with a file ' +
+        `that the owner of the project has saved: ${savingPowerFile(run.file ?? 'FILE')}`,
+    );
   const { causes = [], facts } = (await diagnosisWithin(run, 12 * DIAGNOSIS)) ?? {};
   const halfReplaced = facts?.nodes.flatMap(({ member }) => (member.isOut ? member.name : [])) ?? [];
   const { method, unit } = await unitOf(run, 'start', 0, halfReplaced);
   await startAroundCauses(run, method, causes);
+  if (run.whyNoTalosctl !== undefined) {
+    await method.startVms();
+    throw new CommandError(
+      `The VMs run now, but without talosctl their health cannot be checked.\n${run.whyNoTalosctl}`,
+    );
+  }
   await changeAsUnit(run, unit, (one) => returnToService([method], one));
   // A power cut may have ended a rollout while Flux was suspended.
   if (run.built) await cleanUpAfterCrash(run, await stackConfig(run.stack, { runsSops: false }));

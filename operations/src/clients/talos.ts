@@ -1,11 +1,11 @@
 import { statSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import { messageOf, orUndefined } from '../runtime/errors.js';
-import { startProgram } from '../runtime/processes/startProgram.js';
+import { STANDARD_INPUT, startProgram, startWithPipe } from '../runtime/processes/startProgram.js';
 import { toolErrorLine } from '../runtime/processes/toolError.js';
 import { limited } from './answerSize.js';
 import type { KubeObject } from './kubernetesObjects.js';
-import { withSecretFile } from './secretFile.js';
+import { secretFile } from './secretFile.js';
 import { withSecretPipe } from './secretPipes.js';
 import { forTalosctl } from '../talosForm/documents.js';
 import * as output from './talosOutput.js';
@@ -405,16 +405,24 @@ export class TalosCli {
     return this.run(address, args, ...waiting);
   }
 
-  private run(address: string, args: string[], ...waiting: Waiting): Promise<string> {
-    return withSecretFile('talosconfig', this.talosconfig, (path) => {
-      const target = ['--talosconfig', path, '--endpoints', address, '--nodes', address];
-      return this.spawn([...args, ...target], ...waiting);
+  /** A shutdown must work on a disk that is full or read-only. Only an upgrade needs a file, which it reads twice. */
+  private async run(address: string, args: string[], ...waiting: Waiting): Promise<string> {
+    const file = await secretFile('talosconfig', this.talosconfig).catch((error: unknown) => {
+      if (args[0] === 'upgrade') throw error;
     });
+    try {
+      const target = ['--talosconfig', file?.path ?? STANDARD_INPUT, '--endpoints', address, '--nodes', address];
+      return await this.spawn([...args, ...target], ...waiting);
+    } finally {
+      file?.remove();
+    }
   }
 
   private async spawn(args: string[], deadline: number, signal?: AbortSignal, onOutput?: () => void): Promise<string> {
     const command = describeCall(args);
-    const { child, ended } = startProgram(this.program, args, { signal });
+    const { child, ended } = args.includes(STANDARD_INPUT)
+      ? startWithPipe(this.program, args, { signal, input: this.talosconfig })
+      : startProgram(this.program, args, { signal });
     if (!MUST_FINISH.test(args.join(' '))) endWithUs(child);
     if (onOutput) child.stdout?.on('data', onOutput);
     let failure: TalosError | undefined;

@@ -4,7 +4,13 @@ import { join } from 'node:path';
 import { mock } from 'node:test';
 import { parse } from 'yaml';
 import { planCluster } from '../../../config/plan';
-import { findPowerTalosconfig, findToken, inTimeAfter, powerAccess } from '../../../driver/features/power/access';
+import {
+  findPowerTalosconfig,
+  findToken,
+  inTimeAfter,
+  powerAccess,
+  readGivenFile,
+} from '../../../driver/features/power/access';
 import { refuseDrainedHost } from '../../../driver/rollout/common/lease';
 import { fromLease, toLease } from '../../../operations/src/lease/leaseRecord';
 import { StackFile } from '../../simulation/stackFile';
@@ -25,11 +31,13 @@ describe('the credentials for a shutdown without a state', () => {
     Object.assign(process.env, { TALOSCONFIG: file, PROXMOX_VE_API_TOKEN: TOKEN });
   });
 
-  function access(given?: string, cluster = config) {
+  async function access(given?: string, cluster = config) {
     const lost = () => Promise.reject(new Error('the bucket does not answer'));
     const workspace = { workDir: folder.path, envVars: {} };
     const stack = { name: 'home', workspace, exportStack: lost, getAllConfig: lost };
-    return powerAccess(stack, cluster, given, (line) => reports.push(line));
+    return powerAccess(stack, cluster, given === undefined ? given : readGivenFile(given), (line) =>
+      reports.push(line),
+    );
   }
 
   it("are the cluster's context of TALOSCONFIG, and the token of the environment", async () => {

@@ -32,3 +32,25 @@ export function startProgram(
   });
   return { child, ended };
 }
+
+/** The path from which a program of `startWithPipe` reads its input, once. */
+export const STANDARD_INPUT = '/dev/stdin';
+
+/** Node gives a child a socket, which Linux cannot open by a path. The shell makes a pipe of it, and keeps the process id. */
+const THROUGH_PIPE = 'exec "$@" <<END\n$(command -p cat)\nEND';
+/** The exit codes of a shell that could not start the program. */
+const NOT_STARTED = [126, 127];
+
+/** Like `startProgram`, for a program that takes a secret only by a path. Writes no file. */
+export function startWithPipe(
+  program: string,
+  args: string[],
+  options: Pick<SpawnOptions, 'signal'> & { input: string },
+): ReturnType<typeof startProgram> {
+  const { child, ended } = startProgram('/bin/sh', ['-c', THROUGH_PIPE, 'sh', program, ...args], options);
+  const started = (result: EndedProgram): EndedProgram => {
+    if (NOT_STARTED.includes(result.code ?? 0)) throw new Error(result.stderr.trim());
+    return result;
+  };
+  return { child, ended: ended.then(started) };
+}

@@ -1,4 +1,6 @@
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
+import { withStrangersApart } from '@prox-ops/operations/deletion/nodeVm';
+import { ownerIn } from './state/owner';
 import { ClusterView } from '@prox-ops/operations/cluster/view';
 import type { BootReader } from '@prox-ops/operations/node/nextBoot';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
@@ -59,7 +61,10 @@ export class StackView<S extends ReadableStack = ReadableStack> {
       // A control plane that was removed from the stack file is still an etcd member until a rollout removes it.
       const controlPlanes = [...new Set([...access.controlPlanes, ...state.controlPlanes()])];
       const { deps, clock } = clusterPorts(this.stack);
-      return new ClusterView(await deps.connect({ ...access, controlPlanes }, clock), controlPlanes);
+      const session = await deps.connect({ ...access, controlPlanes }, clock);
+      return new ClusterView(session, controlPlanes, (site) =>
+        withStrangersApart(session.proxmox, site, state.builtNodes(), ownerIn(state)),
+      );
     });
   }
 

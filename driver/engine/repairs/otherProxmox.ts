@@ -3,6 +3,8 @@ import { machines, type ProxmoxRow } from '@prox-ops/operations/clients/proxmox/
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
+import { findNodeVm } from '@prox-ops/operations/deletion/nodeVm';
+import { ownerIn } from '../state/owner';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxmoxToken, talosAccess } from '../access/access';
@@ -42,7 +44,14 @@ export async function refuseOtherProxmox(stack: Stack, state: StackState, found:
     clusterPorts(stack)
       .talos(await talosAccess(stack))
       .version(address);
-  const running = await runningElsewhere(state.joinedNodes(), found.vms, ask);
+  const nodes = state.joinedNodes();
+  const own = found.vms.map(async (row) => {
+    const node = nodes.find(({ vmId, name, vmName = name }) => vmId === row.vmid && vmName !== row.name);
+    const vm =
+      node && (await findNodeVm(found.proxmox, node, ownerIn(state)).catch(onError([ProxmoxError], () => row)));
+    return node && !vm ? [] : [row];
+  });
+  const running = await runningElsewhere(nodes, (await Promise.all(own)).flat(), ask);
   if (running.length === 0) return;
   const missing = running.map(
     ({ name, vmId, address }) => `  VM ${vmId} (${name}), but its machine answers at ${address}`,
@@ -50,7 +59,7 @@ export async function refuseOtherProxmox(stack: Stack, state: StackState, found:
   throw new Blocked(
     `These VMs are missing on ${found.proxmox.endpoint}.\n${missing.join('\n')}\n` +
       'Next: if this is another Proxmox, correct proxmox.endpoint in the stack file. If a VM was restored with another id, ' +
-      'restore it with its own. If its host left the Proxmox cluster, shut that host down',
+      'restore it with its own. If its name and UUID were changed, change them back. If its host left the Proxmox cluster, shut that host down',
   );
 }
 

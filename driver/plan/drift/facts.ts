@@ -83,6 +83,7 @@ function membersOf(config: StackConfig, state: StackState, isBetweenVms: boolean
       mac: (nic?.['macAddress'] as string | undefined) ?? wanted?.nics[0]?.mac,
       mayUseDhcp: dhcp || !configureNics || wanted?.nics.length === 0,
       nextAddress: wanted?.address,
+      nextVmId: wanted?.vmId,
       nextHost: wanted?.host,
       nextStorage: wanted?.storage,
       isRemoved: wanted === undefined,

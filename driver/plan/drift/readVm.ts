@@ -1,4 +1,5 @@
 import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
+import { strangerAt } from '@prox-ops/operations/clients/proxmox/inventory';
 import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { readConfig, readSnapshotNames } from '@prox-ops/operations/clients/proxmox/reads';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
@@ -30,7 +31,7 @@ async function readOwnVm(readers: Readers, recorded: RecordedNode): Promise<Obse
   const { proxmox, rows, cluster, site } = readers;
   const { node } = recorded;
   if (!rows) return { vmTrouble: 'Proxmox did not list its VMs' };
-  const row = rows.find(({ vmid }) => vmid === node.vmId) ?? null;
+  const row = (strangerAt(site, node.vmId) ? undefined : rows.find(({ vmid }) => vmid === node.vmId)) ?? null;
   if (row?.status === undefined) {
     // Without a quorum, Proxmox may list only the host that answers.
     const isHostRemoved = site?.quorate === true && !site.hosts.some(({ name }) => name === (row?.node ?? node.host));

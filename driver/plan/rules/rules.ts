@@ -15,7 +15,15 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { connectKubernetes, proxmoxToken } from '../../engine/access/access';
 import { interruptedCreationFindings } from '../../engine/vms/interruptedCreations';
 import { vmContentFindings } from './vmContents';
-import { addressFindings, deletedVmFindings, templateDisks, uncheckedHosts, vmAccessFindings } from './vmNeeds';
+import {
+  addressFindings,
+  backupJobFindings,
+  deletedVmFindings,
+  templateDisks,
+  uncheckedHosts,
+  vmAccessFindings,
+  withoutTakenIds,
+} from './vmNeeds';
 import { apiRestart } from './apiRestart';
 import { bootMediumFindings } from './bootMedium';
 import { deletionFindings } from '../deletions';
@@ -153,16 +161,17 @@ export const RULES: DriverRule[] = [
     find: vmAccessFindings,
   },
   { concerns: deletesVm, passedBy: [], find: deletedVmFindings },
+  { concerns: deletesVm, passedBy: [], find: backupJobFindings },
   { concerns: deletesVm, passedBy: ['unfinished node'], findsLosses: true, find: vmContentFindings },
   { concerns: (change) => deletesVm(change) && replacesVm(change), passedBy: ['rollback'], find: unacceptedFindings },
   {
     concerns: deletesVm,
     passedBy: [],
     findsLosses: true,
-    find: async ({ stack, config, token, request }) => {
+    find: async ({ stack, config, token, request, site }) => {
       if (!token) return [];
       const { writer } = await proxmoxOf(stack, config);
-      return dataDiskFindings(writer, config.cluster.name, request.changes);
+      return dataDiskFindings(writer, config.cluster.name, withoutTakenIds(request.changes, site));
     },
   },
   {

@@ -1,8 +1,9 @@
 import { readFirewall } from '@prox-ops/operations/clients/proxmox/firewall';
-import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
+import { type ProxmoxSite, strangerAt } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { Memberships } from '@prox-ops/operations/clients/proxmox/memberships';
 import type { Reader } from '@prox-ops/operations/clients/proxmox/reads';
 import { isUnbuilt, waitsForCluster } from '@prox-ops/operations/preflight/action';
+import type { NodeChange } from '@prox-ops/operations/preflight/request';
 import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
 import { cephBeforeDelete } from '@prox-ops/operations/preflight/rules/storage/hostCeph';
 import { hasTemplate, templateDiskFindings } from '@prox-ops/operations/preflight/rules/proxmox/template';
@@ -45,9 +46,15 @@ export function addressFindings({ stack, request, plan, config, site, interrupte
   return usedAddresses(changes, { vip: isVipFree ? config.cluster.vip : undefined, macs, guests });
 }
 
+/** For a rule that asks Proxmox about the present VMs. The answer would be about a stranger that has taken the id. */
+export function withoutTakenIds(changes: NodeChange[], site: ProxmoxSite | undefined): NodeChange[] {
+  return changes.filter(({ vmId }) => !strangerAt(site, vmId));
+}
+
 /** Whether the token can delete these VMs, and give their successors the same memberships. */
-export function vmAccessFindings({ request: { changes }, token, site }: RuleInput): Finding[] {
+export function vmAccessFindings({ request, token, site }: RuleInput): Finding[] {
   if (!token) return [];
+  const changes = withoutTakenIds(request.changes, site);
   const needed = changes.flatMap(({ vmId }) => membershipNeeds(vmId, token.memberships.get(vmId) ?? {}, token.version));
   return [
     ...missingPrivileges(token, needed),
@@ -58,9 +65,25 @@ export function vmAccessFindings({ request: { changes }, token, site }: RuleInpu
   ];
 }
 
+export async function backupJobFindings({ stack, request, config }: RuleInput): Promise<Finding[]> {
+  const found = request.changes.map(async ({ name: node, vmId, nextVmId }) => {
+    if (nextVmId === undefined) return [];
+    const { memberships } = await proxmoxOf(stack, config);
+    return ((await memberships.backupJobs(vmId).catch(ignoreProxmoxError)) ?? []).map((job) =>
+      warning('vm-id-changes', {
+        node,
+        object: `backup job ${job}`,
+        message: `VM ${nextVmId} will be added to the backup job ${job}, because it replaces VM ${vmId} of ${node}.`,
+        next: person(`Its earlier backups stay under the id ${vmId}, and the job no longer prunes them.`),
+      }),
+    );
+  });
+  return (await Promise.all(found)).flat();
+}
+
 /** A node that is already out of service must return, so only its steps ask about it. */
-export async function deletedVmFindings({ stack, request, config, token, live }: RuleInput): Promise<Finding[]> {
-  const deleted = request.changes
+export async function deletedVmFindings({ stack, request, config, token, live, site }: RuleInput): Promise<Finding[]> {
+  const deleted = withoutTakenIds(request.changes, site)
     .filter(({ name }) => !live?.lease?.inProgress.some(({ node }) => node === name))
     .map(({ name, vmId, hardware }) => ({ name, vmId, storages: hardware.disks.map(({ storage }) => storage) }));
   if (!token || !live || deleted.length === 0) return [];

@@ -6,7 +6,12 @@ import { provideHolders } from '@prox-ops/operations/storageSteps/dataDisks';
 import { refuseAbsentDevices } from '@prox-ops/operations/preflight/rules/proxmox/hostDevices';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { StepError } from '@prox-ops/operations/runtime/errors';
-import { type NodePlan, targetOf } from '../../../config/plan';
+import { findNodeVm } from '@prox-ops/operations/deletion/nodeVm';
+import { proxmoxOf } from '../../engine/access/clients';
+import { reconcile } from '../../engine/repairs/reconcile';
+import { ownerIn } from '../../engine/state/owner';
+import { stackConfig } from '../../stack/stackFile';
+import { type NodePlan, planCluster, targetOf } from '../../../config/plan';
 import { vmNeedsOf, vmHardware } from '../../../config/machines/vmHardware';
 import { DATA_DISK_TYPE, type StackState } from '../../engine/state/state';
 import { recordLeft } from '../../engine/repairs/repairs';
@@ -53,7 +58,8 @@ export async function repeatLeftSteps(
   }
   const hadDataDisk = state.ofNode(name).some(({ type }) => type === DATA_DISK_TYPE);
   const wantsDataDisk = hadDataDisk && planned.dataDisks.length > 0 && node.host === planned.host;
-  await steps.leave(leftSteps, { successor, plannedFate: fate, wantsDataDisk, needs: vmNeedsOf(config, planned) });
+  const needs = vmNeedsOf(config, planned);
+  await steps.leave(leftSteps, { successor, plannedFate: fate, wantsDataDisk, needs, forgetsTakenId: true });
 
   // If the VM was deleted without the engine, the state still has its configuration. The next VM must get that again.
   const wasDeletedManually = stage === 'vmGone' && !configuration?.pendingReplacement;
@@ -69,7 +75,10 @@ export async function repeatAllSteps(run: NodeUpdateOptions, change: PlannedNode
   /** @param successor null: no VM follows. */
   const leaveAll = async (successor: NodeTarget | null): Promise<void> => {
     const { ctx, deps = {} } = stepOptions(run, name);
-    const options = { ctx: { ...ctx, successor, plannedFate: plannedFate(change) }, deps };
+    const options = {
+      ctx: { ...ctx, successor, plannedFate: plannedFate(change), forgetsTakenId: true as const },
+      deps,
+    };
     await repeatLeave(await inputsFromState(stack, state, identity), options).catch(
       failAs([StepError], ExitCode.outOfService),
     );
@@ -84,6 +93,31 @@ export async function repeatAllSteps(run: NodeUpdateOptions, change: PlannedNode
     await leaveAll(identity);
     await recordLeft(stack, name, { report: log.reconciled, signal });
   }
+}
+
+/**
+ * Call before an update that deletes a VM. The provider deletes whatever has the id, so the last check stops the update if
+ * a stranger has it. Then the node leaves without the engine, and the state forgets its VM. @throws StepError.
+ */
+export async function leaveTakenId(run: NodeUpdateOptions, change: PlannedNode, tracker: PhaseTracker): Promise<void> {
+  const { stack, log } = run;
+  const found = await readStage(stack, change.name);
+  const { name, stage, state, leftSteps } = found;
+  const node = ownerOfVm(found);
+  const isInState = state.hasVm(name) || stage === 'vmForgotten';
+  if (!node || node.metal || !isInState || (!change.isVmGone && leftSteps.length === 0)) return;
+  const config = await stackConfig(stack);
+  const proxmox = await proxmoxOf(stack, config);
+  if ((await findNodeVm(proxmox, node, ownerIn(state))) || (await proxmox.isIdFree(node.vmId))) return;
+  const planned = planCluster(config).nodes.find((one) => one.name === name);
+  const { ctx, deps = {} } = stepOptions(run, name, tracker);
+  const successor = planned ? targetOf(planned) : null;
+  await repeatLeave(await inputsFromState(stack, state, node), {
+    ctx: { ...ctx, successor, plannedFate: plannedFate(change), forgetsTakenId: true },
+    deps,
+  });
+  await recordLeft(stack, name, { report: log.reconciled });
+  await reconcile({ stack, log });
 }
 
 /** The leave steps need the holders that an update would create before them: for a further disk, and for one that the VM owns. */

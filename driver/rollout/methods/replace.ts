@@ -25,7 +25,7 @@ import { type StackFileEdit, filePorts, stackConfig, stackFileOf } from '../../s
 import { followsDeletion, operationOf, phaseOf } from '../../run/phases';
 import { nodeStage, type NodeStage } from '../node/stage';
 import { nodeInputs, readStage } from '../node/runningNode';
-import { provideMissingHolders, repeatLeftSteps } from './repeatInterruptedLeave';
+import { leaveTakenId, provideMissingHolders, repeatLeftSteps } from './repeatInterruptedLeave';
 import { applyUpdate, policyPacksFor, unstoppable, type NodeUpdateOptions } from '../common/update';
 import { Restorable } from './restorable';
 import { saveEtcdBeforeAdding } from '../node/newControlPlane';
@@ -95,7 +95,11 @@ export class Replacement extends Restorable {
     // For a disk that the VM owns, only the update decides whether it is handed over, so these steps do not count on it.
     const fate = recordedCustody(steps.inputs.node) === 'held' ? plannedFate(this.node) : undefined;
     if (fate === 'follows') await provideMissingHolders(steps, state, planned);
-    await steps.leave(due, { wantsNewVm: this.node.forced !== undefined, ...(fate && { plannedFate: fate }) });
+    await steps.leave(due, {
+      wantsNewVm: this.node.forced !== undefined,
+      forgetsTakenId: true,
+      ...(fate && { plannedFate: fate }),
+    });
   }
 
   change(): Promise<void> {
@@ -202,6 +206,7 @@ export class Replacement extends Restorable {
     const { options } = this;
     const nodes = members.map(({ node }) => node);
     const names = nodes.map(({ name }) => name);
+    for (const { node, tracker } of members) await leaveTakenId(options, node, tracker);
     const state = await readState(options.stack);
     for (const member of members) {
       const found = nodeStage(state, undefined, member.name);

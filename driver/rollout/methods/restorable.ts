@@ -24,6 +24,8 @@ import { currentSchematicId } from '../../engine/state/schematics';
 import { CONFIGURATION_TYPE, DATA_DISK_TYPE, type StackState } from '../../engine/state/state';
 import { vmAddress } from '../../engine/vms/doomed';
 import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
+import { withStrangersApart } from '@prox-ops/operations/deletion/nodeVm';
+import { ownerIn } from '../../engine/state/owner';
 import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
 import { readVmDisks } from '@prox-ops/operations/diagnosis/vmDisks';
 import type { PlannedNode } from '../../plan/rollPlan';
@@ -209,12 +211,13 @@ export class Restorable implements ChangeMethod {
   }
 
   /** Until the last check, the state keeps a VM that was deleted in Proxmox, or has lost its system disk. Without an answer, it counts as present. */
-  private async isVmGone({ joined }: NodeStage): Promise<boolean> {
+  private async isVmGone({ joined, state }: NodeStage): Promise<boolean> {
     const { stack } = this.options;
     const node = joined?.node;
     if (!node || node.metal) return false;
     const proxmox = await proxmoxOf(stack, await stackConfig(stack));
-    const site = await proxmox.site().catch(ignoreProxmoxError);
+    const listed = await proxmox.site().catch(ignoreProxmoxError);
+    const site = listed && (await withStrangersApart(proxmox, listed, [node], ownerIn(state)));
     const guest = site?.guests.find(({ vmid }) => vmid === node.vmId);
     if (!site || !guest) return lacksVm(site, node);
     return (await readVmDisks(proxmox.writer, site, guest)).lacksSystemDisk === true;

@@ -51,6 +51,7 @@ const NEEDS: Record<string, string[]> = {
   'GET /cluster/status': ['/ Sys.Audit'],
   'GET /cluster/backup': ['/ Sys.Audit'],
   'POST /cluster/backup': ['/ Sys.Modify'],
+  'PUT /cluster/backup/{id}': ['/ Sys.Modify'],
   'GET /cluster/ha/resources': ['/ Sys.Audit'],
   'GET /cluster/ha/resources/{sid}': ['/ Sys.Audit'],
   'GET /cluster/ha/groups/{group}': ['/ Sys.Audit'],

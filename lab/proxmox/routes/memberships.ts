@@ -193,6 +193,15 @@ export const membershipRoutes: Route[] = [
       site.memberships.backup.push({ ...options(params, Object.keys(params.raw)), id, vmid: params.text('vmid') });
     },
   },
+  {
+    method: 'PUT',
+    path: '/cluster/backup/{id}',
+    run: ({ site, vars, params }) => {
+      const job = site.memberships.backup.find(({ id }) => id === vars.id);
+      if (!job) throw refusal('no such vzdump job');
+      Object.assign(job, options(params, Object.keys(params.raw)));
+    },
+  },
 ];
 
 function withDigest(resource: object): object {

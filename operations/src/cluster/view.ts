@@ -21,10 +21,12 @@ export class ClusterView {
   /**
    * @param session its clients are not part of the view: they send each request.
    * @param controlPlanes their addresses.
+   * @param corrected lets a caller that knows the nodes' VMs correct the list of guests.
    */
   constructor(
     readonly session: Session,
     readonly controlPlanes: string[],
+    private readonly corrected?: SiteCorrection,
   ) {}
 
   /** A new view of the cluster of a step. */
@@ -90,7 +92,7 @@ export class ClusterView {
 
   /** The hosts, storages and guests of Proxmox. */
   site(): Promise<ProxmoxSite> {
-    return this.once(readSite, this.session.proxmox);
+    return this.once(readSite, this.session.proxmox, this.corrected);
   }
 
   /** Any other fact, such as the lease or LINSTOR's replicas. `read` is called once for the same arguments. */
@@ -110,8 +112,10 @@ async function listAll<T extends KubeObject>(kubernetes: Kubernetes, path: ApiPa
   return (await kubernetes.list<T>(path)) ?? [];
 }
 
-function readSite(proxmox: Session['proxmox']): Promise<ProxmoxSite> {
-  return proxmox.site();
+type SiteCorrection = (site: ProxmoxSite) => Promise<ProxmoxSite>;
+
+function readSite(proxmox: Session['proxmox'], corrected: SiteCorrection | undefined): Promise<ProxmoxSite> {
+  return proxmox.site().then(corrected);
 }
 
 function whyNotReady(apiServers: ApiServers, address?: string): Promise<string | undefined> {

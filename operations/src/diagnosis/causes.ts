@@ -15,6 +15,7 @@ import {
   guestOf,
   isPaused,
   lacksVm,
+  strangerInTheWay,
   type NodeFacts,
   kubernetesNodeOf,
   isReady,
@@ -205,7 +206,7 @@ function hostOutage(node: NodeFacts, facts: DiagnosisFacts): NodeKind | undefine
 function vmOutage({ member, vm, etcd, obstacles = [] }: NodeFacts, facts: DiagnosisFacts): NodeKind | undefined {
   const [guest, details] = [guestOf(facts, member), valueOf(vm)];
   if (guest?.running && isPaused(details)) return 'vm paused';
-  if (member.isOut) return undefined;
+  if (member.isOut) return !guest && strangerInTheWay(facts, member) ? 'vm missing' : undefined;
   if (!member.vm) return member.isGone ? 'vm missing' : undefined;
   if (!guest) return lacksVm(valueOf(facts.proxmox), member.vm) ? 'vm missing' : undefined;
   if (!guest.running && guest.lock === 'suspended') return 'vm hibernates';

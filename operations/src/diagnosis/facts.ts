@@ -1,5 +1,5 @@
 import { type Node, talosAddress, holds } from '../clients/kubernetesObjects.js';
-import type { ProxmoxSite, SiteGuest } from '../clients/proxmox/inventory.js';
+import { type ProxmoxSite, type SiteGuest, strangerAt } from '../clients/proxmox/inventory.js';
 import type { EtcdStatus } from '../clients/talosOutput.js';
 import type { AuthenticatedAnswer } from '../cluster/caCertificates.js';
 import type { Finding, FindingWith } from '../runtime/findings/finding.js';
@@ -24,6 +24,8 @@ export interface Member extends Pick<NodeTarget, 'name' | 'role' | 'address'>, D
   mayUseDhcp?: boolean;
   /** Its address in the stack file. */
   nextAddress?: string | undefined;
+  /** Its VM id in the stack file. */
+  nextVmId?: number | undefined;
   /** Its host in the stack file. */
   nextHost?: string | undefined;
   /** The storage of its system disk in the stack file. */
@@ -167,6 +169,14 @@ export function listedMembers({ kubernetes, etcd, proxmox }: Lists, gone: readon
 
 export function guestOf({ proxmox }: Pick<DiagnosisFacts, 'proxmox'>, { vm }: Member): SiteGuest | undefined {
   return valueOf(proxmox)?.guests.find(({ vmid }) => vmid === vm?.vmId);
+}
+
+/** The guest that has the id of the node's deleted VM, as long as the stack file gives the node no other id. */
+export function strangerInTheWay(
+  { proxmox }: Pick<DiagnosisFacts, 'proxmox'>,
+  { nextVmId }: Member,
+): SiteGuest | undefined {
+  return strangerAt(valueOf(proxmox), nextVmId);
 }
 
 /** Undefined if Kubernetes does not list it, or does not answer. */

@@ -12,7 +12,7 @@ import { aboutNode, aboutHost } from '../runtime/findings/subject.js';
 import { nodeSubject } from '../workloads/accepted.js';
 import type { NodeCause, CauseRow, RowDetails } from './cause.js';
 import type { NodeKind } from '../runtime/findings/causeKinds.js';
-import { guestOf, kubernetesNodeOf, withoutSystemDisk } from './facts.js';
+import { guestOf, kubernetesNodeOf, strangerInTheWay, withoutSystemDisk } from './facts.js';
 import { describeOtherAddress, orReserving } from './otherAddress.js';
 import { wayToPreviousTalos } from './previousTalos.js';
 import { describeUnavailableVolume } from './unavailableVolume.js';
@@ -107,6 +107,12 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
     },
   },
   'vm missing': down('power', (about) => {
+    const stranger = strangerInTheWay(about.facts, about.node.member);
+    if (stranger)
+      return [
+        `${vmOf(about)} no longer exists, and ${stranger.name || 'another guest'} on ${stranger.host} has taken its id`,
+        person(`Give ${nameOf(about)} another vmId in the stack file, and run ${proxOps('roll')}`),
+      ];
     const gone = goneNodes(about);
     const purpose =
       withoutSystemDisk(about.facts).length > 0 ? 'give these nodes new VMs' : 'give the nodes without a VM a new one';

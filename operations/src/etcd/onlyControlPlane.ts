@@ -1,3 +1,4 @@
+import { findNodeVm } from '../deletion/nodeVm.js';
 import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -99,7 +100,7 @@ export async function isSavedAndDeleted(
   if (node.role !== 'controlplane' || node.metal || !(isSaved || isOnlyControlPlane(inputs))) return false;
   const api = proxmox(access);
   // A VM that is not listed may still exist on a host that is offline.
-  const isDeleted = !(await api.vm(node.vmId)) && (await api.hostState(node.host)) !== 'offline';
+  const isDeleted = !(await findNodeVm(api, node, access.owner)) && (await api.hostState(node.host)) !== 'offline';
   if (isDeleted && !isSaved) throw withoutSnapshot(node, file);
   if (isDeleted || !isSaved) return isDeleted;
   try {

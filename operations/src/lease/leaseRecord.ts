@@ -50,8 +50,10 @@ export interface NodeInProgress {
   manual?: ManualMetadata & { uid: string };
   /** How its pods resolved outside names before the change. */
   namePaths?: NamePath[];
-  /** Pool, HA and replication settings of its VM in Proxmox, to restore on the next VM with the same id. */
+  /** Pool, HA and replication settings of its VM in Proxmox, to restore on its next VM. */
   memberships?: Memberships;
+  /** The ids that its VMs had or were to get in this change. See `announceNextId`. */
+  vmIds?: number[];
   /** The owner's notes on its VM, encrypted. See `saveNotes`. */
   notes?: string;
   /** Of the only control plane: the boot in which its etcd was saved. Empty once the other nodes have caught up. */
@@ -137,6 +139,7 @@ const PARTS = [
   ['prox-ops.io/manual', 'manual'],
   ['prox-ops.io/name-paths', 'namePaths'],
   ['prox-ops.io/memberships', 'memberships'],
+  ['prox-ops.io/vm-ids', 'vmIds'],
   ['prox-ops.io/notes', 'notes'],
   ['prox-ops.io/undo', 'undo'],
   ['prox-ops.io/install-boot', 'installBoot'],

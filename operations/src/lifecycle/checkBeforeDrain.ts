@@ -8,7 +8,8 @@ import { recordManualMetadata } from '../node/recreatedNode.js';
 import { recordServed } from '../node/servedRecords.js';
 import type { Step } from '../step/step.js';
 import { prepareAbsence } from '../storageSteps/keptStorage.js';
-import { plannedVm } from '../vm/plannedVm.js';
+import { announceNextId } from '../vm/otherId.js';
+import { plannedVmOrFreeId } from '../vm/plannedVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { type LeavingNode, NODE_RULES } from './nodeRules.js';
 import { ClusterView } from '../cluster/view.js';
@@ -29,12 +30,13 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
   const leaving: LeavingNode = {
     ctx,
     lease,
-    hasVm: await plannedVm(step),
+    hasVm: await plannedVmOrFreeId(step),
     view,
     health: once(() => healthBeforeDrain(checkContextOf(step), view, failedFlux)),
   };
   for (const rule of NODE_RULES) if (rule.beforeNode(leaving)) await rule.refuse(step, leaving);
 
+  await announceNextId(step);
   await prepareAbsence(step, lease.wasInService);
   await keepBaseline(step, lease, await leaving.health());
   if (!(await recordServed(step, lease, await view.nodes()))) {

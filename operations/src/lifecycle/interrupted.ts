@@ -1,3 +1,4 @@
+import { findNodeVm } from '../deletion/nodeVm.js';
 import { nodePath } from '../node/cordon.js';
 import { readLeaseRecord } from '../lease/leaseRecord.js';
 import { connect, type Session } from '../clients/session.js';
@@ -92,7 +93,9 @@ export async function refuseDeletedVm(
   const isDeleted = async (): Promise<boolean> => {
     const { kubernetes, proxmox } = await open(access);
     // A node that has not joined yet is still being built.
-    return (await kubernetes.get(nodePath(node.name))) !== undefined && !(await proxmox.vm(node.vmId));
+    return (
+      (await kubernetes.get(nodePath(node.name))) !== undefined && !(await findNodeVm(proxmox, node, access.owner))
+    );
   };
   // Without an answer, nothing is known.
   if (!(await isDeleted().catch(() => false))) return;

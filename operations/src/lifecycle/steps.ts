@@ -23,7 +23,7 @@ import { restoreFirewallFirst, restoreMemberships } from '../vm/memberships.js';
 import { waitUntilComplete } from '../storageSteps/keptStorage.js';
 import { readStepCustody, restoreDataDisk, saveDataDisk, waitForData } from '../storageSteps/dataDisks.js';
 import { ownChecksAfter } from '../checks/own/steps.js';
-import { plannedVm } from '../vm/plannedVm.js';
+import { plannedVm, plannedVmOrFreeId } from '../vm/plannedVm.js';
 import { renewDisks, reportRememberedDisks } from '../storageSteps/longhornDisks.js';
 import { afterBoot } from '../checks/earlyProbes.js';
 import { probeAfterChange } from '../checks/outsideNames.js';
@@ -349,7 +349,7 @@ async function prepareDestroy(inputs: StepInputs, [ctx, deps]: Run): Promise<voi
     const { host } = step.node;
     if ((await step.session.proxmox.hostState(host)) !== 'online')
       step.report(`skipped: ${host} does not answer, so it cannot delete the VM either`);
-    else if (await plannedVm(step)) await saveDataDisk(step);
+    else if (await plannedVmOrFreeId(step)) await saveDataDisk(step);
   };
   await withStepError(entryOf(STEP.NodeReady).leaving, inputs, [own, { ...deps, connect }], AGAIN, (step) => ({
     act: () => check(step),

@@ -1,5 +1,6 @@
 import { KubernetesError, KubernetesUnreachable } from '../clients/kubernetes.js';
 import { holds } from '../clients/kubernetesObjects.js';
+import { findNodeVm } from '../deletion/nodeVm.js';
 import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import { howToAccept, proxOps } from '../runtime/findings/remedy.js';
 import type { Step } from '../step/step.js';
@@ -62,7 +63,8 @@ export function askedMachineOfStep(step: Step): AskedMachine {
     // Kubernetes needs up to a minute to notice. After our own shutdown, a new VM without a configuration may run by then.
     const { dataDisk } = (await ownRecord(step)) ?? {};
     if (dataDisk && dataDisk.boot === undefined) return true;
-    return !node.metal && (!(await session.proxmox.vm(node.vmId)) || (await session.proxmox.isOff(node.vmId)));
+    if (node.metal) return false;
+    return !(await findNodeVm(session.proxmox, node, step.inputs.access.owner)) || session.proxmox.isOff(node.vmId);
   };
   return { name: node.name, isDown };
 }

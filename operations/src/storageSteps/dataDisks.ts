@@ -23,7 +23,7 @@ import { describeMissing, missingVolumes, mountPointOf, type SeenDisk } from '..
 import { readNode } from '../node/cordon.js';
 import { stepFate, stepKeepsDisk, userOf } from './stepFate.js';
 import type { NodeInProgress } from '../lease/leaseRecord.js';
-import { plannedVm } from '../vm/plannedVm.js';
+import { plannedVm, vmOfStep } from '../vm/plannedVm.js';
 import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { eachDisk, keyOf } from '../clients/diskSlots.js';
 import { named, ended } from '../runtime/words.js';
@@ -42,7 +42,7 @@ const MOUNTED_WITHIN = 20;
  */
 export async function readStepCustody(step: Step): Promise<Pick<Step, 'custody'>> {
   const { node, session } = step;
-  if (node.metal || stepFate(step) !== 'follows' || !(await session.proxmox.vm(node.vmId))) return {};
+  if (node.metal || stepFate(step) !== 'follows' || !(await vmOfStep(step))) return {};
   if (await usesDataDisk(session.proxmox.writer, userOf(step))) return {};
   for (const disk of eachDisk(userOf(step))) await refuseUsedDisk(session.proxmox.writer, disk);
   return { custody: 'none' };
@@ -152,7 +152,10 @@ export async function restoreDataDisk(step: Step, { dataDisk, leavesDisk }: Node
   const wasLeavingDisk = !hasDisk && leavesDisk !== undefined && leavesDisk === (await generationOf(step));
   if (!(hasDisk || wasLeavingDisk) || step.node.metal || (await wasNeverOff(step, dataDisk))) return false;
   // Another machine may have the id of a deleted VM: it must not get the disk.
-  await plannedVm(step);
+  if (!(await plannedVm(step)))
+    throw new PreconditionFailed({
+      message: `${step.node.name} cannot get its data disk back, because its VM ${step.node.vmId} no longer exists.`,
+    });
   return fenced(step, () => reattachAndStart(step.session.proxmox.writer, userOf(step, step.node)));
 }
 

@@ -9,6 +9,7 @@ import { messageOf, onError, PreconditionFailed } from '../runtime/errors.js';
 import { LEFT_TO_DO } from '../runtime/findings/leftToDo.js';
 import { until, type PollResult } from '../runtime/time/waiting.js';
 import { restoreNotes } from './notes.js';
+import { followId } from './otherId.js';
 import { plannedVm } from './plannedVm.js';
 import { retry } from '../runtime/time/retry.js';
 
@@ -23,13 +24,13 @@ const TEMPORARY = /\block\b|timeout|quorum|quorate/;
 
 /**
  * Call right before the VM is deleted. Proxmox drops its pool, access entries and firewall with it, and refuses to delete a VM
- * that is an HA resource or replicated. The lease keeps these settings until they are restored on the next VM with the
- * same id. @returns whether it has waited for the end of a replication, which takes minutes.
+ * that is an HA resource or replicated. The lease keeps these settings until they are restored on the next VM.
+ * @returns whether it has waited for the end of a replication, which takes minutes.
  */
 export async function endMemberships(step: Step): Promise<boolean> {
   const { memberships } = step.session.proxmox;
   const { vmId } = step.node;
-  const { memberships: earlier } = (await requireLease(step)).progress;
+  const earlier = forVm((await requireLease(step)).progress.memberships, vmId);
   // An interrupted run may have removed some already: those are only in the lease.
   const now = await memberships.read(vmId);
   const jobs = new Map([...(earlier?.replication ?? []), ...(now.replication ?? [])].map((job) => [job.id, job]));
@@ -89,9 +90,27 @@ export function withoutTarget(vmId: number): string {
 
 /** Call when the node is back in service, in this run or a later one. */
 export async function restoreMemberships(step: Step): Promise<void> {
-  const { memberships: saved, notes } = (await requireLease(step)).progress;
+  const { memberships, notes, vmIds } = (await requireLease(step)).progress;
   if (notes !== undefined) await restoreNotes(step, notes);
-  if (!saved) return;
+  const saved = forVm(memberships, step.node.vmId);
+  if (saved) await restoreSaved(step, saved);
+  await followId(step, vmIds);
+}
+
+/** The node may have another id now, and a stranger its earlier one. */
+function forVm(saved: Memberships | undefined, vmId: number): Memberships | undefined {
+  if (!saved) return undefined;
+  const { ha, replication } = saved;
+  return {
+    ...saved,
+    ...(ha && { ha: { ...ha, sid: `vm:${vmId}` } }),
+    ...(replication && {
+      replication: replication.map((job) => ({ ...job, id: String(job['id']).replace(/^\d+/, String(vmId)) })),
+    }),
+  };
+}
+
+async function restoreSaved(step: Step, saved: Memberships): Promise<void> {
   const { memberships } = step.session.proxmox;
   const restore = (): Promise<string[]> => memberships.restore(step.node.vmId, saved);
   const refused = await retry(() => fenced(step, restore), {
@@ -124,6 +143,8 @@ function inBoth({ ha, replication = [], pool, access = [], firewall }: Membershi
 /** A backup job that still names a deleted VM fails on every run. */
 export async function reportBackupJobs(step: Step): Promise<void> {
   const { vmId } = step.node;
+  // Such a job may be meant for a guest that has taken the id.
+  if (await step.session.proxmox.vm(vmId)) return;
   for (const job of await step.session.proxmox.memberships.backupJobs(vmId))
     step.report(`${LEFT_TO_DO}Proxmox backup job ${job} still names VM ${vmId}: remove it there`);
 }

@@ -1,22 +1,28 @@
 import type { Node } from '../clients/kubernetesObjects.js';
 import { isUuidOf } from '../clients/ownMachine.js';
+import type { ProxmoxVm } from '../clients/proxmox/client.js';
 import { isUnreachable } from '../cluster/unreachableNodes.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { DEAD_HOST } from '../runtime/findings/runbooks.js';
 import { shellWord } from '../runtime/shellWord.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import type { Step } from '../step/step.js';
-import { whyNotOurs } from '../deletion/identity.js';
+import { findNodeVm, mismatchesOf, type NodeVm } from '../deletion/nodeVm.js';
 
 export const OTHER_MACHINE = { fix: 'find out whose machine it is', or: 'abort' } as const;
 
-/** @returns false if the node has no VM, or no longer. @throws PreconditionFailed if it was moved, or another has its id. */
+/** See `findNodeVm`. */
+export function vmOfStep({ session, node, inputs }: Step): Promise<NodeVm | undefined> {
+  return findNodeVm(session.proxmox, node, inputs.access.owner);
+}
+
+/** @returns false if the node has no VM, or no longer. @throws PreconditionFailed if it was moved, or may be another machine. */
 export async function plannedVm(step: Step): Promise<boolean> {
   if (step.node.metal) return false;
   const { proxmox } = step.session;
-  const { vmId, host, uuid } = step.node;
+  const { vmId, host } = step.node;
   const name = step.node.vmName ?? step.node.name;
-  const vm = await proxmox.vm(vmId);
+  const vm = await vmOfStep(step);
   if (!vm) {
     // A VM that is not listed may still exist on a host that is offline.
     if ((await proxmox.hostState(host)) !== 'offline') return false;
@@ -26,18 +32,29 @@ export async function plannedVm(step: Step): Promise<boolean> {
     });
   }
 
-  const config = { ...vm.config, name: vm.name, smbios1: `uuid=${vm.uuid}` };
-  const mismatches = whyNotOurs({ kind: 'node', vmId, name, uuid }, config, step.inputs.access.owner);
-  if (mismatches.length > 0)
-    throw new PreconditionFailed({
-      message: `VM ${vmId} is another machine than ${name}: ${mismatches.map(({ because }) => because).join(', and ')}.`,
-      // The comparison knows how to correct a name, a UUID or an ownership tag.
-      remedy: { ...OTHER_MACHINE, fix: `to see what has happened to it: ${proxOps('status')}` },
-    });
+  if (vm.mismatches.length > 0) throw otherMachine(step, vm);
   if (vm.host === host) return true;
   throw new PreconditionFailed({
     message: `VM ${vmId} (${name}) was moved from ${host} to ${vm.host}.`,
     remedy: { which: `finds the VM on ${vm.host}` },
+  });
+}
+
+/** Like `plannedVm`, for a step after which the provider may stop or delete whatever has the id. */
+export async function plannedVmOrFreeId(step: Step): Promise<boolean> {
+  const { node, ctx, session } = step;
+  if (await plannedVm(step)) return true;
+  const stranger = node.metal || ctx.forgetsTakenId ? undefined : await session.proxmox.vm(node.vmId);
+  if (!stranger) return false;
+  throw otherMachine(step, stranger);
+}
+
+function otherMachine({ node, inputs }: Step, vm: ProxmoxVm): PreconditionFailed {
+  const reasons = mismatchesOf(vm, node, inputs.access.owner).map(({ because }) => because);
+  return new PreconditionFailed({
+    message: `VM ${node.vmId} is another machine than ${node.vmName ?? node.name}: ${reasons.join(', and ')}.`,
+    // The comparison knows how to correct a name, a UUID or an ownership tag.
+    remedy: { ...OTHER_MACHINE, fix: `to see what has happened to it: ${proxOps('status')}` },
   });
 }
 

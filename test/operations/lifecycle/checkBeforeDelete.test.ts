@@ -91,6 +91,13 @@ describe('gate', () => {
       });
     }
 
+    it('refuses a stranger with the id, unless its caller lets the state forget the VM', async () => {
+      Object.assign(vm(), { name: 'database', uuid: 'ffffffff-0000-4000-8000-000000000000' });
+      await expectStepError(check(), /VM 8011 is another machine than w1: it is database/, /prox-ops status/);
+      await world.clock.run(leave('gate', world.inputs('w1'), { ...run.ctx, forgetsTakenId: true }, run.deps));
+      assert.deepEqual(world.proxmox.writes, []);
+    });
+
     it('refuses a VM that was moved to another host, and reports the right host', async () => {
       Object.assign(vm(), { host: 'pve2' });
       await expectStepError(check(), /VM 8011 \(w1\).* from pve1 to pve2/, /prox-ops roll\n.* on pve2/);

@@ -1,3 +1,5 @@
+import { tagsIn } from './options.js';
+import { isOwnershipTag } from './ownershipTag.js';
 import { readGuests, type ProxmoxRow, type ResourceRow } from './guests.js';
 import { withoutZfsCache } from './hostMemory.js';
 import { readIdRules, type IdRules } from './ids.js';
@@ -11,6 +13,8 @@ import { GIB } from '../../runtime/sizes.js';
 export interface Inventory {
   hosts: SiteHost[];
   guests: SiteGuest[];
+  /** Guests that have taken the id of a node's deleted VM. They are not in `guests`. See `withStrangersApart`. */
+  strangers?: SiteGuest[];
   storages: SiteStorage[];
   /** PCI mappings by name, with the hosts that have such a device; undefined if the token cannot see them. */
   mappings: Map<string, string[]> | undefined;
@@ -56,6 +60,7 @@ export interface SiteGuest {
   disk?: number;
   lock?: string;
   container?: true;
+  ownershipTags?: string[];
   pool?: string;
 }
 
@@ -211,7 +216,8 @@ function mtusOf(bridges: Bridge[]): Record<string, number> {
 }
 
 function guestOf(row: ProxmoxRow): SiteGuest {
-  const { vmid, name = '', node, template, status, maxmem = 0, maxdisk, lock, type, pool } = row;
+  const { vmid, name = '', node, template, status, maxmem = 0, maxdisk, lock, type, pool, tags } = row;
+  const ownershipTags = tagsIn(tags).filter(isOwnershipTag);
   return {
     vmid,
     name,
@@ -223,6 +229,7 @@ function guestOf(row: ProxmoxRow): SiteGuest {
     ...(lock !== undefined && { lock }),
     ...(type === 'lxc' && { container: true }),
     ...(pool !== undefined && { pool }),
+    ...(ownershipTags.length > 0 && { ownershipTags }),
   };
 }
 
@@ -241,4 +248,9 @@ function storageOf(row: ResourceRow): SiteStorage {
 
 export function isHostOnline({ hosts }: ProxmoxSite, host: string | undefined): boolean {
   return hosts.some(({ name, online }) => name === host && online);
+}
+
+/** The guest that has taken this id from a node. */
+export function strangerAt(site: ProxmoxSite | undefined, vmId: number | undefined): SiteGuest | undefined {
+  return site?.strangers?.find(({ vmid }) => vmid === vmId);
 }

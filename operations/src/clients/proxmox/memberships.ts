@@ -108,8 +108,7 @@ export class ProxmoxMemberships {
 
   /** Ids of the backup jobs that include it. */
   async backupJobs(vmId: number): Promise<string[]> {
-    const jobs = await this.api.call<{ id: string; vmid?: string }[]>('GET', '/cluster/backup');
-    return jobs.filter(({ vmid = '' }) => vmid.split(',').includes(String(vmId))).map(({ id }) => id);
+    return (await readBackupJobs(this.api, [vmId])).map(({ id }) => id);
   }
 
   /** Safe to repeat. @returns for each refused request, the command to run manually and the error. */
@@ -157,6 +156,19 @@ export class ProxmoxMemberships {
       await this.api.call('DELETE', path);
     }
   }
+}
+
+export interface BackupJob {
+  id: string;
+  vmIds: number[];
+}
+
+/** The jobs that name one of these ids. A job for a pool or for all VMs names none. */
+export async function readBackupJobs(api: Pick<ProxmoxWriter, 'call'>, named: number[]): Promise<BackupJob[]> {
+  const rows = await api.call<{ id: string; vmid?: string | number }[]>('GET', '/cluster/backup');
+  return rows
+    .map(({ id, vmid = '' }) => ({ id, vmIds: (String(vmid).match(/\d+/g) ?? []).map(Number) }))
+    .filter(({ vmIds }) => vmIds.some((vmId) => named.includes(vmId)));
 }
 
 /** Options of a replication job that Proxmox sets itself. */

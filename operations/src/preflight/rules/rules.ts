@@ -16,7 +16,7 @@ import { upgraderFindings } from './versions/otherUpgraders.js';
 import { ownCheckFindings } from './cluster/ownChecks.js';
 import type { Drain } from './pods/pods.js';
 import { clusterConditions, type PreconditionFacts } from '../preconditions.js';
-import { templateFindings, vmFindings } from './proxmox/proxmox.js';
+import { takenIdFindings, templateFindings, vmFindings } from './proxmox/proxmox.js';
 import type { NodeChange, PreflightRequest } from '../request.js';
 import { isRunning } from '../rescues.js';
 import { earlierNodeFindings } from './pods/returnWaits.js';
@@ -46,6 +46,11 @@ export const PROXMOX_RULES: PreflightRule<(request: PreflightRequest, input: Pro
     concerns: (change) => isDrained(change) && !change.metal,
     passedBy: ['unfinished node'],
     find: (request, { site, unfinished }) => vmFindings(site, request, unfinished),
+  },
+  {
+    concerns: (change) => getsNewVm(change) && !change.metal,
+    passedBy: [],
+    find: ({ changes }, { site }) => takenIdFindings(site, changes),
   },
   // A VM that is deleted despite these never returns.
   {

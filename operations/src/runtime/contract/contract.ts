@@ -216,6 +216,8 @@ export interface StepContext {
   whenPassed?: WhenPassed | undefined;
   /** What the plan says about the data disk. Absent: the record of the next VM says whether it gets that disk. */
   plannedFate?: DiskFate;
+  /** If a stranger has the id of the node's VM, the caller lets the state forget that VM before any update. */
+  forgetsTakenId?: true;
   /** The stack file gives the next VM a data disk on the same host. */
   wantsDataDisk?: boolean;
   /** Those of the next VM, and the ids of those that the stack file described before. Absent: not known. */

@@ -279,7 +279,7 @@ export const WARNING_CODES = {
   'template-in-backup': 'A Proxmox backup has locked a template, so the node gets its new VM later.',
   'template-may-not-fit': 'A new template may not fit on its storage.',
   'unmanaged-pod-lost': 'A pod has no controller, so it will not come back after the drain.',
-  'vm-id-changes': "A node's new VM gets another id, so a backup job that names the old one no longer covers it.",
+  'vm-id-changes': "A node's new VM gets another id, so prox-ops changes a backup job that names the old one.",
   'vm-in-backup': 'A Proxmox backup has locked a VM, so its node is drained later.',
   'vm-unproven': "The run deletes a VM that nothing proves to be the cluster's own, or to be empty.",
   'volume-on-fewer-hosts': 'After this run, the copies of a volume are on fewer hosts than now.',

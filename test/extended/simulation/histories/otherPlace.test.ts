@@ -55,7 +55,7 @@ describe('a worker with a data disk that gets another place', () => {
 
   it('has a plan that checks its present VM, and not the one with its next id', async () => {
     set('w3.vmId', 150);
-    assert.deepEqual(await codes('warnings'), ['vm-id-changes']);
+    assert.deepEqual(await codes('warnings'), []);
     await qm('clone 113 150 --full 1 --name w3');
     assert.deepEqual(await codes('blockers'), ['vm-id-in-use']);
   });

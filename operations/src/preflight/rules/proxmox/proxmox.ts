@@ -1,7 +1,13 @@
 import { pick } from 'es-toolkit/object/pick';
 import { sumBy } from 'es-toolkit/math/sumBy';
 import { LOCK_MINUTES } from '../../../clients/proxmox/locks.js';
-import { canStore, type ProxmoxSite, type SiteGuest, isHostOnline } from '../../../clients/proxmox/inventory.js';
+import {
+  canStore,
+  type ProxmoxSite,
+  type SiteGuest,
+  isHostOnline,
+  strangerAt,
+} from '../../../clients/proxmox/inventory.js';
 import { gib } from '../../../storage/linstor/placement.js';
 import { LOST_STATE } from '../../../runtime/findings/runbooks.js';
 import { keepsVm } from '../../action.js';
@@ -124,15 +130,22 @@ function newMachine(site: ProxmoxSite, change: NodeChange, prepare: PreparedTemp
   ].flat();
 }
 
-function otherId({ guests }: ProxmoxSite, { name: node, vmId, nextVmId }: NodeChange): FindingOrList {
-  if (nextVmId === undefined) return [];
+function otherId({ guests }: ProxmoxSite, { name: node, nextVmId }: NodeChange): FindingOrList {
   const guest = guests.find(({ vmid }) => vmid === nextVmId);
-  if (guest) return idInUse(node, guest);
-  return warning('vm-id-changes', {
-    node,
-    object: `VM id ${nextVmId}`,
-    message: `A Proxmox backup job that names VM ${vmId} will no longer cover ${node}, because VM ${nextVmId} replaces that VM.`,
-    next: person('Correct such a job after the rollout (Datacenter, Backup).'),
+  return guest ? idInUse(node, guest) : [];
+}
+
+/** No VM can be created while a stranger has its id, so this also blocks a node that is out of service. */
+export function takenIdFindings(site: ProxmoxSite, changes: NodeChange[]): Finding[] {
+  return changes.flatMap(({ name: node, vmId, nextVmId = vmId }) => {
+    const guest = strangerAt(site, nextVmId);
+    if (!guest) return [];
+    return blocker('vm-id-in-use', {
+      node,
+      ...aboutVm(nextVmId),
+      message: `${node} cannot get a new VM, because ${guest.name || 'another guest'} on ${guest.host} has taken the id ${nextVmId}. That guest is not touched.`,
+      next: person(`Give ${node} another vmId in the stack file, and run ${proxOps('roll')}`),
+    });
   });
 }
 

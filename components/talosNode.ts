@@ -1,7 +1,8 @@
-import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
+import type { NextMachine, NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import type { ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 import { keyOf } from '@prox-ops/operations/clients/diskSlots';
-import { nodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
+import { configurationDigest } from '@prox-ops/operations/talosForm/digest';
+import { nodeInRun, runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { STEP, stepsOf } from '@prox-ops/operations/runtime/contract/table';
 import { stepSettings } from '@prox-ops/operations/runtime/contract/settings';
 import { deviceSlots } from '@prox-ops/operations/vmOptions/vmDifferences';
@@ -10,6 +11,7 @@ import * as pulumi from '@pulumi/pulumi';
 import type * as talos from '@pulumiverse/talos';
 import { noNewVm, whyNoDisk } from '../config/nodes/images';
 import { targetOf } from '../config/plan';
+import { etcdOf } from '../config/releases/etcd';
 import { taintsOf } from '../config/values/taints';
 import { furtherOptions, vmNeedsOf, nextVmOf, usesFirewall, vmHardware } from '../config/machines/vmHardware';
 import { dependAfter, type Prerequisite, resolved } from './after';
@@ -114,7 +116,10 @@ export class TalosNode extends pulumi.ComponentResource {
         ...(step === STEP.NodeReady && config.cluster.cni === 'none' && { ownCni: true }),
         ...(step === STEP.NodeReady && taints.length > 0 && { taints }),
         ...(step === STEP.NodeReady && hardware && { hardware }),
-        ...(step === STEP.HealthGate && { deletesOnlyItself: true as const }),
+        ...(step === STEP.HealthGate && {
+          deletesOnlyItself: true as const,
+          configurationDigest: pulumi.unsecret(this.machine.apply(configurationDigest)),
+        }),
       };
       steps.joined = new RESOURCE_OF[step]({ ...args, ...more }, { parent: this, dependsOn: inner });
       if (step === STEP.NodeReady) steps.ready = steps.joined;
@@ -162,7 +167,17 @@ export class TalosNode extends pulumi.ComponentResource {
     return noDisk && noNewVm(node.name, noDisk);
   }
 
+  /** Undefined unless this is a direct `pulumi up`. The plan of a command judges the same. */
+  private get direct(): Omit<NextMachine, 'configuration'> | undefined {
+    const { name, release, nics } = this.args.node;
+    if (Object.keys(runContext()).length > 0) return undefined;
+    const { talos, kubernetes } = release;
+    const etcd = etcdOf(this.args.config, name, talos);
+    return { release: { talos, kubernetes }, etcd, macs: nics.map(({ mac }) => mac) };
+  }
+
   private createIdentity(): NodeIdentity {
+    const { direct } = this;
     const { node, access, config } = this.args;
     const macs = node.nics.map((nic) => nic.mac);
     const devices = node.metal
@@ -171,6 +186,7 @@ export class TalosNode extends pulumi.ComponentResource {
     const args = {
       node: this.target(),
       ...(this.noNewVm && !node.kept && { noNewVm: this.noNewVm }),
+      ...(direct && { nextMachine: this.machine.apply((configuration) => ({ ...direct, configuration })) }),
       macs,
       devices,
       ...(!node.metal && { needs: pulumi.all(this.volumes).apply((volumes) => vmNeedsOf(config, node, volumes)) }),
@@ -184,7 +200,12 @@ export class TalosNode extends pulumi.ComponentResource {
     const { node, access } = this.args;
     const config = forThisRun(this.args.config);
     const inputs = { node: targetOf(node), settings: stepSettings(config) };
-    return settingsGuards({ inputs, kind: `${node.role} ${node.variant}`, times: config.rollout }, access, WHILE_OFF);
+    return settingsGuards(
+      { inputs, kind: `${node.role} ${node.variant}`, times: config.rollout },
+      access,
+      WHILE_OFF,
+      this.direct,
+    );
   }
 
   private createVm(): NodeVm {

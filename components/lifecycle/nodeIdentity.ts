@@ -1,4 +1,4 @@
-import type { LifecycleInputs, NodeTarget, VmNeeds } from '@prox-ops/operations/runtime/contract/contract';
+import type { LifecycleInputs, NextMachine, NodeTarget, VmNeeds } from '@prox-ops/operations/runtime/contract/contract';
 import type { VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import * as pulumi from '@pulumi/pulumi';
 import { OwnResource } from './ownResource';
@@ -13,6 +13,8 @@ export interface NodeIdentityArgs {
   needs?: pulumi.Input<VmNeeds>;
   /** Why it cannot get a new VM. A replacement stops with that before the drain. */
   noNewVm?: string;
+  /** Only in a direct `pulumi up`: a replacement checks that it is supported, and loses no manual change. It is not stored. */
+  nextMachine?: pulumi.Output<NextMachine>;
   access: pulumi.Output<LifecycleInputs['access']>;
   settings: LifecycleInputs['settings'];
 }

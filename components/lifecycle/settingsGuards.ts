@@ -4,6 +4,7 @@ import { riskyChanges } from '@prox-ops/operations/methods/settings/differences'
 import type { GuardedNode, OneByOne } from '@prox-ops/operations/methods/settings/oneByOne';
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import * as pulumi from '@pulumi/pulumi';
+import type { NextMachine } from '@prox-ops/operations/runtime/contract/contract';
 import { withRemedy } from '@prox-ops/operations/runtime/errors';
 import { type HarmfulStep, permissionIn, requirePermission } from '@prox-ops/operations/step/permitted';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
@@ -15,11 +16,12 @@ export type SettingsGuards = Record<'beforeConfiguration' | 'beforeVm' | 'afterV
 /** One for all nodes of an update. */
 let oneByOne: OneByOne | undefined;
 
-/** @param whileOff the properties for which the provider powers a VM off. */
+/** @param whileOff the properties for which the provider powers a VM off. @param direct only in a direct `pulumi up`. */
 export function settingsGuards(
   node: Omit<GuardedNode, 'inputs'> & { inputs: Pick<StepInputs, 'node' | 'settings'> },
   access: pulumi.Output<StepInputs['access']>,
   whileOff: readonly string[],
+  direct: Omit<NextMachine, 'configuration'> | undefined,
 ): SettingsGuards {
   const { name } = node.inputs.node;
   const guarded = async (): Promise<GuardedNode> => ({
@@ -30,6 +32,8 @@ export function settingsGuards(
     beforeConfiguration: resourceHook(`${name}-tries-configuration`, async ({ oldInputs, newInputs }) => {
       const [previous, configuration] = await Promise.all([textIn(oldInputs), textIn(newInputs)]);
       if (previous !== configuration) refuseUnplanned(name, 'configure');
+      if (previous !== configuration && direct)
+        await queue().beforeDirectUpdate(await guarded(), previous, { ...direct, configuration });
       if (riskyChanges(previous, configuration).length > 0)
         await queue().beforeConfiguration(await guarded(), configuration);
     }),

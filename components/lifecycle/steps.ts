@@ -17,6 +17,8 @@ export interface LifecycleArgs {
   vm: pulumi.Input<string>;
   /** Only for HealthGate: recorded once Proxmox deletes only the VM, and no other disks (`DELETES_ONLY_ITSELF`). */
   deletesOnlyItself?: true;
+  /** Only for HealthGate. It is never compared, like `hardware`. */
+  configurationDigest?: pulumi.Input<string>;
   /** Only for NodeReady: the user installs the network, so a first build does not wait until nodes are Ready. */
   ownCni?: boolean;
   /** Only for NodeReady of a worker. */

@@ -1,12 +1,13 @@
 import { createHash } from 'node:crypto';
 import { withFormerRelease } from '@prox-ops/operations/lifecycle/diff';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract/contract';
+import { configurationDigest } from '@prox-ops/operations/talosForm/digest';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { mapping } from '../../../config/reading/values';
 import { nodeOfResource } from '../../run/urn';
 import { editedOutputs, secret, type StateEntry } from '../state/deployment';
 import { withoutFoundConfiguration } from '../state/foundConfiguration';
-import { CONFIGURATION_TYPE, IDENTITY_TYPE, VM_TYPE } from '../state/state';
+import { CONFIGURATION_TYPE, HEALTH_GATE_TYPE, IDENTITY_TYPE, VM_TYPE } from '../state/state';
 import { type StateEditOptions, setInState } from '../state/stateChange';
 
 /** What a node has since Talos has changed it. Undefined: as before. */
@@ -62,5 +63,7 @@ function withMachine(entry: StateEntry, machine: ChangedMachine): StateEntry {
       vmId !== undefined && side['clone'] ? { clone: { ...mapping(side['clone']), vmId } } : {};
     return edited({ ...(description !== undefined && { description }), ...cloneIn(inputs) }, cloneIn(outputs));
   }
-  return release && inputs['release'] !== undefined ? edited({ release }) : entry;
+  const recorded = release && inputs['release'] !== undefined ? edited({ release }) : entry;
+  if (type !== HEALTH_GATE_TYPE || configuration === undefined) return recorded;
+  return { ...recorded, inputs: { ...recorded.inputs, configurationDigest: configurationDigest(configuration) } };
 }

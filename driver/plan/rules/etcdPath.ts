@@ -1,4 +1,4 @@
-import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
+import { etcdTooOld, NEWER_ETCD } from '@prox-ops/operations/preflight/rules/versions/etcdTooOld';
 import { EtcdVersions, isOlderEtcd } from '@prox-ops/operations/cluster/etcdVersions';
 import type { EtcdView } from '@prox-ops/operations/cluster/etcdView';
 import { type Finding, findingsAbout, type WayOut } from '@prox-ops/operations/runtime/findings/finding';
@@ -9,13 +9,12 @@ import { firstOfSeparateUpgrades } from '../../../config/planner/planner';
 import type { PlannedNode } from '../rollPlan';
 import { changesSettings } from '../../../config/planner/change';
 
-const { blocker, warning } = findingsAbout('version');
+const { warning } = findingsAbout('version');
 
 type EtcdChange = Pick<PlannedNode, 'name' | 'action' | 'to'> &
   Partial<Pick<PlannedNode, 'role' | 'from' | 'differences'>>;
 
 const LEAVES_ETCD: readonly PlannedNode['action'][] = ['replace', 'roll back', 'remove'];
-const RUNBOOK = `${packagePath('docs/control-planes.md')}#a-newer-etcd`;
 
 /** Blocks control planes whose etcd would be too old to start, and warns at the one after which there is no way back. */
 export function etcdPathFindings(view: EtcdView, config: StackConfig, nodes: EtcdChange[]): Finding[] {
@@ -26,20 +25,13 @@ export function etcdPathFindings(view: EtcdView, config: StackConfig, nodes: Etc
     if (LEAVES_ETCD.includes(action)) versions.leave(name);
     const keepsEtcd = action === 'remove' || action === 'kubernetes' || changesSettings({ action });
     const own = keepsEtcd ? undefined : etcdOf(config, name, to);
-    if (own !== undefined && !versions.start(name, own))
-      return blocker('etcd-too-old', {
-        ...about,
-        expected: `etcd ${versions.cluster} or newer, because an older one cannot start in this cluster`,
-        found: `etcd ${own} with Talos ${to}`,
-        message: `etcd would not start on ${name}, because Talos ${to} has etcd ${own}, and the cluster already runs ${versions.cluster}.`,
-        next: person(`Give ${name} a release with etcd ${versions.cluster}: ${RUNBOOK}`),
-      });
+    if (own !== undefined && !versions.start(name, own)) return etcdTooOld(name, to, own, versions.cluster);
     if (!isOlderEtcd(before, versions.cluster)) return [];
     return warning('etcd-no-way-back', {
       ...about,
       found: `etcd ${before} -> ${versions.cluster}`,
       message: `Once ${name} is ${action === 'remove' ? 'removed' : 'upgraded'}, the control planes cannot be rolled back, because etcd then goes from ${before} to ${versions.cluster}.`,
-      next: withText(howToTry(name, nodes), `Details: ${RUNBOOK}`),
+      next: withText(howToTry(name, nodes), `Details: ${NEWER_ETCD}`),
     });
   });
 }

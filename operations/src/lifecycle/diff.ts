@@ -4,6 +4,7 @@ import type { TaintedInputs } from '../node/taints.js';
 import type {
   LifecycleStep,
   LifecycleInputs,
+  NextMachine,
   NodeTarget,
   ReleaseTarget,
   VmNeeds,
@@ -37,6 +38,8 @@ export type IdentityInputs = Pick<LifecycleInputs, 'node' | 'access' | 'settings
   /** Of the next VM, see `deviceSlots`. */
   devices?: VmOptions;
   needs?: VmNeeds;
+  /** Only in a direct `pulumi up`. The provider takes it out, so the state never has it. */
+  nextMachine?: NextMachine;
   /** Why the node cannot get a new VM. */
   noNewVm?: string;
   /** An output: the ids of the devices of earlier updates. */
@@ -153,6 +156,8 @@ export function diffStep(
   // The engine asks before it deletes anything, also for steps that an interrupted update has run and it would skip.
   if (news.vm === UNKNOWN) requirePermission(olds.node.name, 'delete', permissionIn(env, olds.node.name));
   if (step === STEP.HealthGate) {
+    // To find what depends on a replaced VM, the engine passes the inputs of the state.
+    if (news.configurationDigest) memory.appliedDigests.set(olds.node.name, news.configurationDigest);
     refuseUnplanned(olds.node.name, env);
     announceReplacement(olds.node.name, memory.changed, env);
     refuseOldDelete(olds, env);

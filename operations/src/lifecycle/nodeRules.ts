@@ -18,6 +18,7 @@ import { checkDataDisk } from '../storageSteps/dataDisks.js';
 import { stepKeepsDisk } from '../storageSteps/stepFate.js';
 import { refuseOtherMachine, refuseProtectedVm } from '../vm/plannedVm.js';
 import { checkCluster, refuseCopiesOnOneHost } from './checkCluster.js';
+import { checkDirectReplacement } from './directUpdate.js';
 import { refuseImpossibleVm, refuseUnstartableVm } from './possibleVm.js';
 import type { ClusterView } from '../cluster/view.js';
 
@@ -93,6 +94,7 @@ export const NODE_RULES: NodeRule[] = [
     beforeNode: ({ hasVm, lease }) => hasVm && lease.wasInService,
     refuse: async (step, { view }) => refuseLostDevices(step, await view.nodes()),
   },
+  { beforeNode: (node) => deletesVm(node) && node.lease.wasInService, refuse: checkDirectReplacement },
   {
     beforeNode: () => true,
     refuse: (step, { lease, view, health }) => checkCluster(step, lease, view, health),

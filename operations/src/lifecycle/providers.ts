@@ -12,6 +12,7 @@ import {
   type LifecycleDiff,
   UNKNOWN,
 } from './diff.js';
+import { refuseNewNode } from './directUpdate.js';
 import { refuseDeletedVm, refuseInterrupted, refuseUnreadLease } from './interrupted.js';
 import { join, leave, removeNode, taint } from './steps.js';
 import { MEMORY_OF_PROCESS, type UpdateMemory } from './updateMemory.js';
@@ -106,11 +107,12 @@ export async function withoutTrace<T>(act: () => T | Promise<T>): Promise<T> {
 
 /** It is deleted only when the node is removed from the stack, after its VM. */
 export function identityProvider(memory: UpdateMemory = MEMORY_OF_PROCESS): Provider<IdentityInputs> {
-  return storingAccessOnce(undefined, {
-    create: (inputs) => {
+  const provider = storingAccessOnce<IdentityInputs>(undefined, {
+    create: async (inputs) => {
       // In a first build, the provider host may get no other call for many minutes.
       realProcesses.endWithEngine();
-      return Promise.resolve({ id: inputs.node.uuid, outs: inputs });
+      await withoutTrace(() => refuseNewNode(inputs, memory.nextMachines.get(inputs.node.name)));
+      return { id: inputs.node.uuid, outs: inputs };
     },
     diff: (_id, olds, news) =>
       withoutTrace(async () => {
@@ -128,6 +130,14 @@ export function identityProvider(memory: UpdateMemory = MEMORY_OF_PROCESS): Prov
     },
     delete: (_id, inputs) => withoutTrace(() => removeNode(inputs)),
   });
+  return {
+    ...provider,
+    check: (olds, { nextMachine, ...news }) => {
+      // A preview may not know it, and runs no step.
+      if (typeof nextMachine === 'object') memory.nextMachines.set(news.node.name, nextMachine);
+      return provider.check(olds, news);
+    },
+  };
 }
 
 /**

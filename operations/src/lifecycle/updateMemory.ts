@@ -1,7 +1,7 @@
 import { omit } from 'es-toolkit/object/omit';
 import { pick } from 'es-toolkit/object/pick';
 import type { RolloutLease } from '../lease/leaseRecord.js';
-import type { NodeTarget, Settings, StepContext } from '../runtime/contract/contract.js';
+import type { NextMachine, NodeTarget, Settings, StepContext } from '../runtime/contract/contract.js';
 
 /** What the program describes for the next VM of a node. */
 interface Successor {
@@ -29,6 +29,10 @@ const WAIVERS = [
 export class UpdateMemory {
   /** By the name of the node. */
   readonly successors = new Map<string, Successor>();
+  /** By the name of the node, and only in a direct `pulumi up`. */
+  readonly nextMachines = new Map<string, NextMachine>();
+  /** By the name of the node: the digest of the machine configuration that the state has. */
+  readonly appliedDigests = new Map<string, string>();
   /** By the name of the node: the host on which its next VM gets a data disk. */
   readonly dataDiskHosts = new Map<string, string>();
   /** Those of the stack file. Undefined: no identity was diffed, so nothing is waived. */
@@ -45,11 +49,19 @@ export class UpdateMemory {
   whyNoLease: string | undefined;
 
   /** For the leave steps of a node. @throws Error if its VM would be deleted, and the next one could not be created. */
-  successorOf({ name, host }: NodeTarget): Pick<StepContext, 'successor' | 'wantsDataDisk' | 'devices' | 'needs'> {
+  successorOf({
+    name,
+    host,
+  }: NodeTarget): Pick<
+    StepContext,
+    'successor' | 'wantsDataDisk' | 'devices' | 'needs' | 'nextMachine' | 'appliedDigest'
+  > {
     const { node = null, noNewVm, devices, needs } = this.successors.get(name) ?? {};
     if (noNewVm !== undefined) throw new Error(noNewVm);
     const wantsDataDisk = this.dataDiskHosts.get(name) === host;
-    return { successor: node, wantsDataDisk, ...(devices && { devices }), ...(needs && { needs }) };
+    const [nextMachine, appliedDigest] = [this.nextMachines.get(name), this.appliedDigests.get(name)];
+    const ofMachine = nextMachine && { nextMachine, ...(appliedDigest !== undefined && { appliedDigest }) };
+    return { successor: node, wantsDataDisk, ...(devices && { devices }), ...(needs && { needs }), ...ofMachine };
   }
 
   /** The owner may have added or withdrawn a waiver since the resource was last updated. */

@@ -1,7 +1,8 @@
 import { TalosError } from '../../clients/talos.js';
 import { ownRecord, readRolloutLease } from '../../lease/rolloutLease.js';
-import { onError } from '../../runtime/errors.js';
-import type { StepContext } from '../../runtime/contract/contract.js';
+import { checkDirectUpdate } from '../../lifecycle/directUpdate.js';
+import { onError, withRemedy } from '../../runtime/errors.js';
+import type { NextMachine, StepContext } from '../../runtime/contract/contract.js';
 import { openStep, OWN_RUN, realDeps, waitFor, type Step, type StepDeps, type StepInputs } from '../../step/step.js';
 import { changeNodes, type Ending } from '../../procedure/changeNodes.js';
 import { unplugsNic } from '../../vmOptions/vmArguments.js';
@@ -55,6 +56,13 @@ export class OneByOne {
         `${step.node.name} keeps its configuration, because a change of ${named(later)} needs a drain or a reboot.`,
       );
     await this.inTurn(node, { configuration, updateVm: () => Promise.resolve() });
+  }
+
+  /** Call first in a direct `pulumi up`. @param applied the configuration of the state. @throws Error if it must not go on. */
+  async beforeDirectUpdate(node: GuardedNode, applied: string, next: NextMachine): Promise<void> {
+    await checkDirectUpdate(await this.open(node), applied, next).catch((error: unknown) => {
+      throw new Error(withRemedy(error));
+    });
   }
 
   /** Call before the engine changes the NICs of a running VM. @throws Error if it must not. */

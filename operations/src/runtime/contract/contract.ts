@@ -168,6 +168,8 @@ export interface LifecycleInputs {
    * Only in `turn`. Absent for a VM from an older version, whose deletion also destroys unreferenced disks in Proxmox.
    */
   deletesOnlyItself?: true;
+  /** Only in `turn`: the `configurationDigest` of the node's machine configuration. Only the inputs have the latest one. */
+  configurationDigest?: string;
   /** The operator installs the network: a first build does not wait until the nodes are Ready. */
   ownCni?: boolean;
 }
@@ -224,6 +226,21 @@ export interface StepContext {
   devices?: { next: Record<string, Record<string, string>>; former: string[] | undefined };
   /** What Proxmox must have before the VM is deleted. Absent: not known. */
   needs?: VmNeeds;
+  /** Only in a direct `pulumi up`, which has no plan that could judge it. */
+  nextMachine?: NextMachine;
+  /** The `configurationDigest` of the machine configuration that the node got last. Absent: not known. */
+  appliedDigest?: string;
+}
+
+/** What the stack file gives the machine of a node. */
+export interface NextMachine {
+  release: Pick<ReleaseTarget, 'talos' | 'kubernetes'>;
+  /** The minor version of etcd on a control plane. */
+  etcd?: string | undefined;
+  /** A secret. */
+  configuration: string;
+  /** In the order of the NICs. */
+  macs: string[];
 }
 
 /** What the next VM of a node names in Proxmox, besides its devices. */

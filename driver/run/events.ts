@@ -162,7 +162,7 @@ export const runEvent = z.discriminatedUnion('type', [
     outcome: z
       .enum(['done', 'nothing to do', 'incomplete', 'paused', 'stopped', 'failed'])
       .describe(
-        'incomplete: a node is held on an older release. paused: no time is left for the next node; the exit code is 0, and the next run continues',
+        'incomplete: a node is held on an older release, or a setting is not in effect. paused: no time is left for the next node; the exit code is 0, and the next run continues',
       ),
     ms,
     exitCode: z.number().int(),

@@ -85,6 +85,8 @@ interface V1Alpha1 {
     network?: { cni?: { name?: string }; podSubnets?: string[]; serviceSubnets?: string[] };
     ca?: Keys;
     aggregatorCA?: Keys;
+    proxy?: { extraArgs?: Record<string, string> };
+    coreDNS?: { disabled?: boolean };
     serviceAccount?: { key?: string };
     apiServer?: { image?: string; certSANs?: string[] };
     etcd?: { ca?: Keys; advertisedSubnets?: string[] };
@@ -281,6 +283,8 @@ export class MachineConfiguration {
       podSubnets: cluster.network?.podSubnets ?? [],
       serviceSubnets: cluster.network?.serviceSubnets ?? [],
       flannel: (cluster.network?.cni?.name ?? 'flannel') === 'flannel',
+      proxyFlags: Object.entries(cluster.proxy?.extraArgs ?? {}).map(([name, value]) => `--${name}=${value}`),
+      lacksDns: cluster.coreDNS?.disabled === true,
       certSans: [...(cluster.apiServer?.certSANs ?? []), ...this.virtualAddresses],
     };
   }

@@ -3,8 +3,8 @@ import { isSystemDisk, type Hardware, type TalosImage, type VirtualDisk } from '
 
 /** A bootable system on the disk. */
 export interface InstalledSystem extends TalosImage {
-  /** The values of `net.ifnames` that an installer has written for GRUB. Absent: those of the image. */
-  ifnames?: string[];
+  /** The kernel arguments that an installer has written for GRUB. Absent: those of the image. */
+  commandLine?: string[];
 }
 
 /** Contents of Talos' partitions on the system disk. */

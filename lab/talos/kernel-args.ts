@@ -12,23 +12,29 @@ export interface Booted {
   fleet: { images: Pick<ImageFactory, 'kernelArgsOf'> };
 }
 
-/** The values of `net.ifnames` after Talos has added arguments to those of a platform. The lab needs no other argument. */
-function ifnames({ platform }: InstalledSystem, args: string[]): string[] {
-  let values = platform === 'metal' ? [] : ['0'];
-  for (const [name, value] of args.map((argument) => argument.split('='))) {
-    if (name === 'net.ifnames') values = [...values, value ?? ''];
-    if (name === '-net.ifnames') values = values.filter((one) => value !== undefined && one !== value);
+/** An upgrade passes the first value of these on to the installer. */
+const PRESERVED = ['net.ifnames', 'talos.auditd.disabled', 'talos.dashboard.disabled'];
+
+const nameOf = (argument: string): string => argument.split('=')[0]!;
+
+/** The command line after Talos has added arguments to those of a platform, or removed some with `-NAME` or `-NAME=VALUE`. */
+function withArguments({ platform }: InstalledSystem, args: string[]): string[] {
+  let line = [`talos.platform=${platform ?? 'nocloud'}`, ...(platform === 'metal' ? [] : ['net.ifnames=0']), 'pti=on'];
+  for (const argument of args.flatMap((one) => one.split(' '))) {
+    const removed = argument.startsWith('-') ? argument.slice(1) : undefined;
+    line = removed ? line.filter((one) => one !== removed && nameOf(one) !== removed) : [...line, argument];
   }
-  return values;
+  return line;
 }
 
-function running({ system, fleet }: Booted): string[] {
-  return system.ifnames ?? ifnames(system, fleet.images.kernelArgsOf(system.schematic));
+/** What /proc/cmdline has. */
+export function commandLine({ system, fleet }: Booted): string[] {
+  return system.commandLine ?? withArguments(system, fleet.images.kernelArgsOf(system.schematic));
 }
 
 /** In the order of the NICs. Proxmox puts net0 into the PCI slot 18, with either machine type. */
 export function nicNames(boot: Booted): string[] {
-  const isPredictable = running(boot).at(-1) !== '0';
+  const isPredictable = commandLine(boot).findLast((one) => nameOf(one) === 'net.ifnames') !== 'net.ifnames=0';
   return boot.guest.hardware.nics.map(({ slot }, index) =>
     isPredictable ? `ens${18 + Number(slot.slice('net'.length))}` : `eth${index}`,
   );
@@ -43,6 +49,6 @@ export function afterUpgrade(boot: Booted, image: InstalledSystem): InstalledSys
   if (guest.hardware.uefi === true || grubUseUKICmdline === true) return next;
   // The lifecycle service of Talos 1.13 does not pass the arguments of the configuration to the installer.
   const extra = atLeast(system.version, 1, 13) ? [] : extraKernelArgs;
-  const preserved = running(boot).slice(0, 1);
-  return { ...next, platform: system.platform, ifnames: [...ifnames(system, extra), ...preserved] };
+  const preserved = PRESERVED.flatMap((name) => commandLine(boot).find((one) => nameOf(one) === name) ?? []);
+  return { ...next, platform: system.platform, commandLine: [...withArguments(system, extra), ...preserved] };
 }

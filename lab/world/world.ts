@@ -151,6 +151,10 @@ export interface ClusterPki {
   serviceSubnets: string[];
   /** Talos installs the network plugin. Without any plugin no node is ever Ready. */
   flannel: boolean;
+  /** The further flags of kube-proxy. */
+  proxyFlags?: string[];
+  /** Talos does not install CoreDNS. */
+  lacksDns?: boolean;
   /** Subject alternative names for the API server's certificate. */
   certSans: string[];
 }

@@ -74,6 +74,10 @@ export const SAMPLES: Record<Exclude<keyof typeof TABLE, 'unknown'>, Sample> = {
   },
   pods: { after: machine({ network: { searchDomains: ['home.arpa'] } }) },
   evictingTaints: { role: 'controlplane', after: machine({ nodeTaints: { quiet: 'yes:NoExecute' } }) },
+  bootLoader: {
+    before: machine({ install: { grubUseUKICmdline: false } }),
+    after: machine({ install: { grubUseUKICmdline: true } }),
+  },
   labels: { after: machine({ nodeLabels: { rack: 'two' } }) },
   controlPlane: apiFlags({ v: '2' }),
   manifests: {

@@ -26,7 +26,9 @@ import { PlannedFiles } from '../../features/automation/applied/plannedFiles';
 import { inSession, reconcileFirst } from '../inSession';
 import { showValues } from '../showValues';
 import { NOTHING_SEEN, type SeenInUpdate, updateAll } from '../updateAll';
-import { whyNotDone } from '../../rollout/guards/inEffect';
+import { updateComponents } from '../../rollout/cluster/talosManifests';
+import { isUnapplied } from '../../plan/drift/manualChange';
+import { unappliedText, whyNotDone } from '../../rollout/guards/inEffect';
 import type { RollPlan } from '../../plan/rollPlan';
 import type { RunSession } from '../../run/session';
 import type { StackState } from '../../engine/state/state';
@@ -190,9 +192,15 @@ async function recordResult({ project, run, view, config, files, isNew }: UpRun,
 }
 
 /** An update can succeed although a change is not in effect on its node. */
-async function requireEffect({ run, isNew }: UpRun, { plan }: PlannedBuild): Promise<void> {
-  const why = isNew ? undefined : await whyNotDone(run, plan);
+async function requireEffect({ run, isNew }: UpRun, { plan, changes }: PlannedBuild): Promise<void> {
+  if (isNew) return;
+  // Talos only stores a flag of kube-proxy or flannel.
+  const failure = changes.some(({ role }) => role === 'controlplane') ? await updateComponents(run) : undefined;
+  let differences = plan.manualChanges;
+  const why = failure ?? (await whyNotDone(run, plan, (found) => (differences = found.manualChanges)));
   if (why !== undefined) throw new CommandError(why);
+  const unapplied = unappliedText(differences);
+  if (unapplied !== undefined) run.log.notice('cluster', unapplied);
 }
 
 /** Logs what the user should do next. @returns the closing sentences. */
@@ -216,7 +224,8 @@ async function reportResult(
     log.notice(notice === ENTRIES_NOT_INSTALLED ? 'prox-ops:bootstrap' : 'add-ons', notice);
   if (installsGitOps && config.gitops) log.notice('applications', NEXT_APPLICATIONS[config.gitops.tool]);
   const hasChanged = seen.hasChanged || changes.length > 0;
-  const differing = [...new Set((plan.manualChanges ?? []).flatMap(({ node }) => node ?? []))];
+  const manual = (plan.manualChanges ?? []).filter((one) => !isUnapplied(one));
+  const differing = [...new Set(manual.flatMap(({ node }) => node ?? []))];
   return upText(config.cluster.name, { isNew, hasChanged, differing }, situation);
 }
 

@@ -36,6 +36,7 @@ import { readClusterFacts } from './facts';
 import { inRepairOrder, needsNewVm, nodesThatAreOff, withObstacles } from './repairOrder';
 import { editsOf, editedValues } from './edits';
 import { manualHostPartChanges } from './hostParts';
+import { findUnapplied } from './unapplied';
 import { readLive } from './readLive';
 import { liveSchematic, recordedOf, type Sides } from './sides';
 import { ownerIn } from '../../engine/state/owner';
@@ -54,7 +55,7 @@ export interface Comparison {
   sides: Map<string, Sides>;
   /** The edits of the stack file that wait for a rollout. */
   edits: NodeDifference[];
-  /** `roll` undoes none of them unasked. In the order in which their ways out work. */
+  /** `roll` undoes none of them unasked. Those that are `unapplied` count, too. In the order in which their ways out work. */
   manualChanges: ManualChange[];
   /** What `nodes.NAME.unmanaged` lists. It matters only to a run that would undo it. */
   unmanaged?: ManualChange[];
@@ -125,7 +126,10 @@ export async function diagnoseCluster(
       manualChanges,
     };
   });
-  const edits = secrets.clean([...found.flatMap((one) => one.edits), ...(what === 'all' ? membership(known) : [])]);
+  const edited = [...found.flatMap((one) => one.edits), ...(what === 'all' ? membership(known) : [])];
+  const stored =
+    what === 'causes' ? undefined : await findUnapplied(view, known, all, what === 'all' && edited.length === 0);
+  const edits = secrets.clean([...edited, ...(stored?.edits ?? [])]);
   const byHand = secrets.clean(found.flatMap((one) => one.manualChanges));
   const [unmanaged, ofNodes] = partition(byHand, (one) => isUnmanaged(config, one));
   const newer = all.flatMap(({ wanted, live }) => newerReleases(state, wanted, live.config));
@@ -137,10 +141,13 @@ export async function diagnoseCluster(
     // The preflight of a plan has its own findings about the hosts.
     ...(what === 'all' ? ofHosts : []),
     ...off,
+    ...secrets.clean(stored?.findings ?? []),
   ]);
   const isOff = (name: string): boolean => off.some(({ node }) => node === name);
   const unread = all
-    .filter((one) => !one.isOut && !isOff(one.wanted.name) && !isRead(one))
+    .filter(
+      (one) => !one.isOut && !isOff(one.wanted.name) && (!isRead(one) || stored?.unread.includes(one.wanted.name)),
+    )
     .map(({ wanted }) => wanted.name);
   const values = (): MachineDifference[] =>
     secrets.clean(

@@ -13,7 +13,7 @@ import { replacesVm } from '@prox-ops/operations/preflight/action';
 import { ACTIONS } from './actions';
 import { SIZES } from './manualChanges';
 import type { Comparison } from './compare';
-import { changeBy, type ManualChange, valuesText, firstOn } from './manualChange';
+import { changeBy, isUnapplied, type ManualChange, valuesText, firstOn } from './manualChange';
 import { isAboutTag } from './tags';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 import { topProperty } from '../../../config/planner/vmProperties';
@@ -46,6 +46,9 @@ export function findingsOfPlan(
   const manualChanges = [...machines.manualChanges, ...unmanaged].flatMap((manual): Finding | [] => {
     const { node, of } = manual.difference;
     const own = changes.filter(({ name }) => name === node);
+    // A new VM gets its options and its kernel arguments, but changes no object in Kubernetes.
+    if (isUnapplied(manual))
+      return own.some(replacesVm) && (of === 'image' || manual.topic === 'proxmox') ? [] : manual;
     const isAccepted = isAcceptedLoss(config, manual.difference);
     if (isAccepted && own.length > 0) return [];
     const host = own.find(replacesVm)?.vmHost;

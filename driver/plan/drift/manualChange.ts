@@ -1,5 +1,5 @@
 import type { NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
-import type { FindingWith, Ways, StackEdit, WayOut } from '@prox-ops/operations/runtime/findings/finding';
+import type { Finding, FindingWith, Ways, StackEdit, WayOut } from '@prox-ops/operations/runtime/findings/finding';
 import type { BlockerCode } from '@prox-ops/operations/runtime/findings/findingCodes';
 import { aboutSetting } from '@prox-ops/operations/runtime/findings/subject';
 import { choiceOf, command } from '@prox-ops/operations/runtime/findings/ways';
@@ -26,6 +26,29 @@ export function manualChange(
   const topic = of === 'release' ? 'version' : 'node';
   const about = { node, ...aboutSetting(setting), difference, expected, found };
   return { code, severity: 'warning', topic, ...about, message, ways, next: choiceOf(ways) };
+}
+
+/**
+ * What the stack file and the state have, but what does not run, and what no rollout applies. Like a manual change, it stays a
+ * difference until the owner acts.
+ */
+export function unapplied(
+  difference: Pick<NodeDifference, 'node' | 'of' | 'setting'>,
+  message: string,
+  toApply: WayOut,
+): ManualChange {
+  return {
+    ...manualChange({ ...difference, hidesValues: true }, { undo: toApply }, message),
+    code: UNAPPLIED,
+    expected: 'what the stack file has',
+    found: message,
+  };
+}
+
+const UNAPPLIED = 'setting-only-stored';
+
+export function isUnapplied({ code, difference }: Finding): boolean {
+  return code === UNAPPLIED && difference !== undefined;
 }
 
 /** A manual change that an action in Proxmox has made. The row of that action has its code. */

@@ -95,7 +95,7 @@ function isOfficialExtension(name: string, author: string): boolean {
 }
 
 /** The platform decides this as well, so another argument can have the same effect. `renamedNics` compares the names. */
-const NAMES_NICS = /^-?net\.ifnames\b/;
+export const NAMES_NICS = /^-?net\.ifnames\b/;
 
 /**
  * Whether a machine has what a schematic describes, whatever the id of its image is. The id also depends on the order of the

@@ -3,22 +3,21 @@ import { namespacedName, type KubeObject } from '@prox-ops/operations/clients/ku
 import { listIfAllowed } from '@prox-ops/operations/clients/listIfAllowed';
 import { TalosError, type TalosCli } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
-import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { listed, onError } from '@prox-ops/operations/runtime/errors';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findings/finding';
 import { howToAccept } from '@prox-ops/operations/runtime/findings/remedy';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import type { VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { subjectOn } from '@prox-ops/operations/workloads/accepted';
+import { once } from 'es-toolkit/function/once';
 import semver from 'semver';
 import { patchesOf } from '../../../config/nodes/bootConfiguration';
 import { hasPredictableNames, isPredictableName, namesNic, PREDICTABLE_NAMES } from '../../../config/values/nicNames';
 import type { NodePlan } from '../../../config/plan';
-import { listOf, mapping, valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import type { Sides } from '../drift/sides';
 import { macsOf } from './compare';
-import { mainDocument } from '@prox-ops/operations/talosForm/mainDocument';
+import { argumentsForGrub } from './kernelArguments';
 import { withRetry } from '@prox-ops/operations/node/unlessDown';
 import { unanswered } from '../unanswered';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
@@ -119,19 +118,15 @@ async function otherScheme(
         ? { because: 'its next image calls NICs eth0, eth1 and so on', toKeep: `add ${PREDICTABLE_NAMES} to ${key}` }
         : { because: 'its next image names NICs after their PCI slots', toKeep: `remove net.ifnames from ${key}` };
   if (image === 'disk' || (!fromImage && !isPredictable)) return fromImage;
-  const [security] = await talos.specs(address, 'securitystates');
-  const documents = documentsOf(await talos.machineConfiguration(address));
-  const install = mapping(valueAt(mainDocument(documents), ['machine', 'install']));
-  const isUnattended = documents.some(({ kind }) => kind === 'UnattendedInstallConfig');
-  if (security?.['bootedWithUKI'] === true || install['grubUseUKICmdline'] === true || isUnattended) return fromImage;
+  const version = once(() => talos.version(address));
+  const extra = await argumentsForGrub(talos, address, await talos.machineConfiguration(address), version);
+  if (!extra) return fromImage;
   // For GRUB, the installer ignores the arguments in its image. It takes those of the platform, and keeps net.ifnames=0.
   if (!isPredictable) return undefined;
-  const [[metadata], version] = await Promise.all([talos.specs(address, 'platformmetadatas'), talos.version(address)]);
-  // From Talos 1.13 on, an upgrade does not pass them on.
-  const extra = semver.minor(version) < 13 ? listOf(install['extraKernelArgs']).map(String) : [];
+  const [metadata] = await talos.specs(address, 'platformmetadatas');
   if (hasPredictableNames(extra, String(metadata?.['platform']))) return undefined;
   const setting =
-    semver.minor(version) < 12
+    semver.minor(await version()) < 12
       ? `${PREDICTABLE_NAMES} in machine.install.extraKernelArgs`
       : 'machine.install.grubUseUKICmdline: true, and no extraKernelArgs';
   return {

@@ -31,7 +31,7 @@ import {
   type ComparisonSources,
   type MachineReading,
 } from './compare';
-import { editsForNextVm } from './editsForNextVm';
+import { ignoredArguments } from './kernelArguments';
 import { renamedNics, type NicChange, type NicSources } from './nicNames';
 import { differencesFromPeers } from './peers';
 import { configurationsOf, NEW_SCHEMATIC } from './render';
@@ -50,6 +50,7 @@ export type ComparedPlan = Pick<RollPlan, 'nodes' | 'prepare'> &
   Partial<Pick<RollPlan, 'remaining' | 'refused' | 'manualChanges'>>;
 
 interface ReportSources extends ComparisonSources, NicSources {
+  talos: NicSources['talos'] & Pick<TalosCli, 'readFile'>;
   nextConfiguration: (node: NodePlan) => Promise<string>;
 }
 
@@ -100,7 +101,6 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     const isOut = lease?.inProgress.some((one) => one.node === node) === true;
     const gets = action ? RENEWALS[action] : isConfigured ? 'configuration' : undefined;
     const sides = context.machines?.sides.get(node);
-    if (sides && gets !== 'vm') report.findings.push(...editsForNextVm(config, sides));
     if (!gets) continue;
     sources ??= await sourcesOf(stack, plan, context);
     const [next, reading] = await Promise.all([
@@ -124,7 +124,10 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
       report.findings.push(...lost.map((one): Finding => (mayBlock ? one : { ...one, severity: 'warning' })));
     }
     const renamed = sides && isReady ? await renamedNics(sources, sides, nicChange(entries, gets)) : [];
-    report.findings.push(...renamed.map((one): Finding => (isOut ? { ...one, severity: 'warning' } : one)));
+    const ignored = sides && isReady ? await argumentFindings(sources, sides, entries, next, reading) : [];
+    report.findings.push(
+      ...[...renamed, ...ignored].map((one): Finding => (isOut ? { ...one, severity: 'warning' } : one)),
+    );
     const failure = reading.unread ?? reading.unreadVm;
     if (failure !== undefined && isReady && mayBlock)
       report.findings.push(...unanswered(context, node, 'which settings would be lost', failure));
@@ -142,6 +145,23 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
   }
   report.findings.push(...placementFindings(edits, live));
   return secrets.clean(report);
+}
+
+/** @param entries the changes of one node. New settings come before its upgrade. */
+async function argumentFindings(
+  sources: ReportSources,
+  sides: Sides,
+  entries: PlannedNode[],
+  next: string | undefined,
+  { image, configuration: live }: MachineReading,
+): Promise<Finding[]> {
+  const configuration = entries.some(changesSettings) ? next : live;
+  if (!entries.some(({ action }) => action === 'upgrade') || configuration === undefined || !image) return [];
+  return withRetry(() => ignoredArguments(sources, sides, { configuration, imageHas: image.kernelArgs })).catch(
+    onError([TalosError, UnexpectedOutput], ({ message }) =>
+      unanswered(sources, sides.wanted.name, 'whether a kernel argument would be lost', message),
+    ),
+  );
 }
 
 function nicChange(entries: PlannedNode[], gets: Renewal): NicChange {

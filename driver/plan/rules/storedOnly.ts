@@ -4,25 +4,11 @@ import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { differencesOfKind } from '../../../config/planner/differences';
 import type { PlannedNode } from '../rollPlan';
 
-const edit = (daemonSet: string): string =>
-  `To apply it now, make the same change with: kubectl -n kube-system edit daemonset ${daemonSet}`;
 const remove = (object: string): string =>
   `If you have turned it off, delete it once its successor runs: kubectl -n kube-system delete ${object}`;
 
 /** Talos creates the objects of its manifests once. It never updates or deletes one. */
 const STORED_ONLY: { settings: RegExp; object: string; stays: string; advice: string }[] = [
-  {
-    settings: /^(cluster\.proxy\.(extraArgs|mode)|KubeProxyConfig\b.*\b(config|resources))\b/,
-    object: 'kube-proxy',
-    stays: 'kube-proxy keeps its flags and settings until its next image',
-    advice: edit('kube-proxy'),
-  },
-  {
-    settings: /^(cluster\.network\.cni\.flannel|KubeFlannelCNIConfig)\b/,
-    object: 'flannel',
-    stays: 'flannel keeps its settings until its next image',
-    advice: edit('kube-flannel'),
-  },
   {
     settings: /^cluster\.proxy\.disabled$/,
     object: 'kube-proxy',
@@ -44,7 +30,7 @@ const STORED_ONLY: { settings: RegExp; object: string; stays: string; advice: st
   },
 ];
 
-/** Settings that Talos stores, and does not bring to an existing object. Others may have edited it, so prox-ops does not either. */
+/** Settings that Talos stores, and does not bring to an existing object. Afterwards, `findUnapplied` names that object. */
 export function storedOnly(nodes: Pick<PlannedNode, 'role' | 'differences'>[]): Finding[] {
   const changed = nodes
     .filter(({ role }) => role === 'controlplane')

@@ -1,5 +1,5 @@
 import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
-import { compareManifests, type ManifestComponent } from '@prox-ops/operations/manifests/compare';
+import { changeOf, compareManifests, type ManifestComponent } from '@prox-ops/operations/manifests/compare';
 import { objectsOf, updateComponent } from '@prox-ops/operations/manifests/update';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
@@ -35,10 +35,6 @@ export async function hasOutdatedComponents(stack: Options['stack']): Promise<bo
     ({ length }) => length > 0,
     () => true,
   );
-}
-
-function changeOf({ name, runs, wanted }: ManifestComponent): string {
-  return `${name} from ${runs} to ${wanted}`;
 }
 
 /** Updates of kube-proxy, flannel and CoreDNS that are due although no node changes. Warns if that is not known. */

@@ -6,6 +6,7 @@ import { kubernetesIn } from '../../plan/rolloutContext';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { ExitCode, notConfirmed, withExtent } from '../../run/exit';
 import { findBlockers } from '../guards/blockers';
+import { unlessUnapplied } from '../guards/inEffect';
 import { Deadline } from '../common/deadline';
 import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { refuseFailedReleases } from '../../plan/failedReleases';
@@ -98,7 +99,8 @@ async function endIfDone({ options, context, interruptedVms }: Pass, plan: FullP
   if (!('unbuilt' in context.snapshot) && !kubernetesIn(context))
     return stopped(ExitCode.blocked, blockWithoutLease(options.log, context.causes, plan.manualChanges));
   warnOfCauses(options.log, context.causes, plan.manualChanges);
-  const result = unlessIncomplete({ outcome: 'nothing to do', exitCode: ExitCode.ok }, options, context.config, []);
+  const ofNodes = unlessIncomplete({ outcome: 'nothing to do', exitCode: ExitCode.ok }, options, context.config, []);
+  const result = unlessUnapplied(ofNodes, plan.manualChanges);
   await cleanUpAfterCrash(options, context.config, result);
   return result;
 }

@@ -11,9 +11,10 @@ import { connectKubernetes } from '../../engine/access/access';
 import { isUsersChange } from '../../engine/pulumi/changes';
 import { UpdateError } from '../../engine/pulumi/engine';
 import { hasLeftOnlyLeftovers } from '../../plan/deletions';
+import type { Comparison } from '../../plan/drift/compare';
 import { nodesLeftOut, type PlannedNode } from '../../plan/rollPlan';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
-import { whyNotDone } from '../guards/inEffect';
+import { unlessUnapplied, whyNotDone } from '../guards/inEffect';
 import { pullKubernetesImages } from '../methods/kubernetesImages';
 import { isLeaseHeldByAnotherRun } from '../common/lease';
 import { resumeNodesInProgress } from '../methods/nodesInProgress';
@@ -37,6 +38,8 @@ import { heldLines } from '../../plan/heldNodes';
 interface Rollout extends NodeRollout {
   kubernetes: Kubernetes;
   skipUpdate: SkipUpdate;
+  /** The machines after the last change. */
+  after?: Comparison;
   /** The nodes that earlier runs have left out of service. */
   inProgress: string[];
 }
@@ -67,7 +70,11 @@ export async function rollOut(
   try {
     for (const stage of STAGES) result ??= await stage(rollout);
     confirmed.continuation.end();
-    return (result ??= unlessIncomplete(done(rollout), options, config, confirmed.nodes));
+    result ??= unlessUnapplied(
+      unlessIncomplete(done(rollout), options, config, confirmed.nodes),
+      (rollout.after ?? rollout.plan).manualChanges,
+    );
+    return result;
   } catch (error) {
     if (!(error instanceof Blocked)) throw error;
     return (result = stoppedBy(error, options.log));
@@ -173,8 +180,9 @@ async function applyRemainingChanges(rollout: Rollout): Promise<Result | undefin
   return failure === undefined ? undefined : stopped(signal.aborted ? ExitCode.interrupted : ExitCode.error, failure);
 }
 
-async function checkEffect({ options, plan, nodes }: Rollout): Promise<Result | undefined> {
-  const why = await whyNotDone(options, { ...plan, nodes });
+async function checkEffect(rollout: Rollout): Promise<Result | undefined> {
+  const { options, plan, nodes } = rollout;
+  const why = await whyNotDone(options, { ...plan, nodes }, (found) => (rollout.after = found));
   return why === undefined ? undefined : stopped(ExitCode.error, why);
 }
 

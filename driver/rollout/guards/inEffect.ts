@@ -1,13 +1,16 @@
 import { differenceText, type NodeDifference } from '@prox-ops/operations/runtime/findings/difference';
+import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { aboutSetting, concerns } from '@prox-ops/operations/runtime/findings/subject';
 import { type Difference, differencesOfKind } from '../../../config/planner/differences';
-import { differencesIn } from '../../plan/drift/compare';
+import { type Comparison, differencesIn } from '../../plan/drift/compare';
 import { compareNow } from '../../plan/drift/compareNow';
 import { unreadText } from '../../plan/drift/differenceText';
+import { isUnapplied } from '../../plan/drift/manualChange';
 import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
 import { waitingFor } from '../../run/activity';
 import { messageOf } from '../../run/exit';
+import type { Result } from '../common/outcome';
 import type { NodeUpdateOptions } from '../common/update';
 import { StackView } from '../../engine/view';
 
@@ -18,6 +21,7 @@ import { StackView } from '../../engine/view';
 export async function whyNotDone(
   { stack, log }: Pick<NodeUpdateOptions, 'stack' | 'log'>,
   plan: RollPlan,
+  onCompared: (found: Comparison) => void = () => undefined,
 ): Promise<string | undefined> {
   const { nodes } = plan;
   if (nodes.length === 0) return undefined;
@@ -27,6 +31,7 @@ export async function whyNotDone(
     compareNow(new StackView(stack), 'all'),
   ).catch((error: unknown) => unchecked(`The nodes could not be compared with the stack file (${messageOf(error)}).`));
   if (!found) return undefined;
+  onCompared(found);
   const unread = found.unread.filter((name) => nodes.some((node) => node.name === name));
   if (unread.length > 0) unchecked(unreadText(unread));
   for (const { node, difference, message, next } of found.manualChanges)
@@ -38,6 +43,21 @@ export async function whyNotDone(
     ...missing.map((one) => `  ${one.node}: ${differenceText(one)}`),
     `To see how to apply them: ${proxOps('status')}`,
   ].join('\n');
+}
+
+/** Undefined if everything that the stack file has is in effect. */
+export function unappliedText(findings: Finding[] = []): string | undefined {
+  const lines = findings.filter(isUnapplied).map(({ message }) => `  ${message}`);
+  if (lines.length === 0) return undefined;
+  const next = `To see how to apply them: ${proxOps('status')}`;
+  return ['These settings of the stack file are not in effect:', ...lines, next].join('\n');
+}
+
+/** The result of a run without a failure. It is not done while a setting is only stored. */
+export function unlessUnapplied(result: Result, findings: Finding[] | undefined): Result {
+  const text = unappliedText(findings);
+  if (text === undefined) return result;
+  return { ...result, outcome: 'incomplete', message: [result.message, text].filter(Boolean).join('\n') };
 }
 
 /** A node may also differ in what this run has left alone, like a manual change. */

@@ -79,6 +79,8 @@ export async function applyWorkloads(
 export async function applyTalosManifests(connection: Connection, cluster: ClusterPki): Promise<void> {
   const manifests = Object.values(talosManifests(cluster)).flat();
   await Promise.all(manifests.map((manifest) => apply(connection, manifest, 'talos')));
+  // Such an owner installs a chart, without which no health check would pass.
+  if (cluster.lacksDns) await applyAll(connection, clusterDns());
 }
 
 /** Installs Cilium, like `kubectl apply`. Without a network plugin, no node is ever Ready. */

@@ -12,13 +12,17 @@ export function isNetworkPod(pod: { metadata?: { labels?: Record<string, string>
 }
 
 /** What Talos applies after the bootstrap if the machine configuration requests flannel. */
-export function flannel(kubernetes: string): Record<string, Manifest[]> {
+export function flannel(kubernetes: string, proxyFlags: string[] = []): Record<string, Manifest[]> {
   const pod = { hostNetwork: true, priorityClassName: 'system-node-critical', tolerations: EVERYWHERE };
-  const plugin = (name: string, app: string, image: string): Manifest =>
-    daemonSet({ name, namespace: 'kube-system', image, labels: { 'k8s-app': app }, pod });
+  const plugin = (name: string, app: string, image: string, container = {}): Manifest =>
+    daemonSet({ name, namespace: 'kube-system', image, labels: { 'k8s-app': app }, pod, container });
   return {
     '05-flannel': [plugin('kube-flannel', 'flannel', 'ghcr.io/siderolabs/flannel:v0.27.4')],
-    '10-kube-proxy': [plugin('kube-proxy', 'kube-proxy', `registry.k8s.io/kube-proxy:${kubernetes}`)],
+    '10-kube-proxy': [
+      plugin('kube-proxy', 'kube-proxy', `registry.k8s.io/kube-proxy:${kubernetes}`, {
+        command: ['/usr/local/bin/kube-proxy', ...proxyFlags],
+      }),
+    ],
   };
 }
 

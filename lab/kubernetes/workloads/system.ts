@@ -3,8 +3,13 @@ import { budget, deployment, ON_CONTROL_PLANES, ratherApart, service, type Manif
 import { flannel } from './network.js';
 
 /** What Talos creates in a new cluster, by the id of the manifest. It never updates them. */
-export function talosManifests(cluster: Pick<ClusterPki, 'flannel' | 'kubernetesVersion'>): Record<string, Manifest[]> {
-  return { ...(cluster.flannel && flannel(cluster.kubernetesVersion)), '11-core-dns': clusterDns() };
+export function talosManifests(
+  cluster: Pick<ClusterPki, 'flannel' | 'kubernetesVersion' | 'proxyFlags' | 'lacksDns'>,
+): Record<string, Manifest[]> {
+  return {
+    ...(cluster.flannel && flannel(cluster.kubernetesVersion, cluster.proxyFlags)),
+    ...(!cluster.lacksDns && { '11-core-dns': clusterDns() }),
+  };
 }
 
 /** Cluster DNS as Talos installs it. */

@@ -1,3 +1,4 @@
+import { commandLine } from '../kernel-args.js';
 import { deviceName } from '../resources/content.js';
 import { timestamp } from '../resources/store.js';
 import type { Service } from '../services.js';
@@ -123,6 +124,7 @@ async function diskUsage({ boot }: Guest, { paths }: { paths: string[] }, send: 
 
 async function read(guest: Guest, { path }: { path: string }, send: Send): Promise<void> {
   if (path === '/proc/net/arp') return send({ bytes: Buffer.from(guest.boot!.network.arpTable) });
+  if (path === '/proc/cmdline') return send({ bytes: Buffer.from(`${commandLine(guest.boot!).join(' ')}\n`) });
   if (path !== BOOT_ID) throw notFound(`stat ${path}: no such file or directory`);
   await send({ bytes: Buffer.from(`${guest.boot!.id}\n`) });
 }

@@ -136,6 +136,8 @@ const TABLE = [
   ['everywhere', '/apis/postgresql.cnpg.io/v1', 'clusters', 'list'],
   // Versions of kube-proxy and flannel.
   ['kube-system', '/apis/apps/v1', 'daemonsets', 'list'],
+  // Whether flannel has the settings of Talos' manifest.
+  ['kube-system', '/api/v1', 'configmaps', 'list', 'kube-flannel-cfg'],
   // Plan: whether the running Cilium keeps CoreDNS from Talos' resolver.
   ['kube-system', '/api/v1', 'configmaps', 'list', 'cilium-config'],
   // Health of CoreDNS.

@@ -1,5 +1,6 @@
 import type { KubeObject } from '../clients/kubernetesObjects.js';
 import type { Mapping } from '../runtime/values.js';
+import { covers } from './covers.js';
 
 /** A set of fields, in Kubernetes' format FieldsV1: `f:NAME` for a field, `k:{KEYS}` for an entry of a list. */
 interface Fields {
@@ -14,6 +15,12 @@ export function withoutForeignFields<T extends KubeObject>(wanted: T, live: Kube
   return (live?.metadata.managedFields ?? [])
     .filter(({ manager = '', subresource }) => !TALOS.test(manager) && subresource !== 'status')
     .reduce((rest, { fieldsV1 = {} }) => without(rest, fieldsV1) as T, wanted);
+}
+
+/** Whether Talos has created the object, and nobody else has set one of the fields that `wanted` has. */
+export function isOnlyOfTalos(wanted: KubeObject, live: KubeObject): boolean {
+  const isOfTalos = live.metadata.managedFields?.some(({ manager = '' }) => TALOS.test(manager)) === true;
+  return isOfTalos && covers(withoutForeignFields(wanted, live), wanted);
 }
 
 function without(value: unknown, fields: Fields): unknown {

@@ -1,17 +1,18 @@
+import { hash } from 'node:crypto';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { KubeObject } from '../clients/kubernetesObjects.js';
 import type { StepContext } from '../runtime/contract/contract.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import { until, type PollResult } from '../runtime/time/waiting.js';
-import { readWorkloads, type ManifestComponent, type Workload } from './compare.js';
+import { flannelSettingsIn, readWorkloads, SETTINGS_DIGEST, type ManifestComponent, type Workload } from './compare.js';
 import { withoutForeignFields } from './ownership.js';
 import { counted } from '../runtime/words.js';
 
 /** Objects of any kind. */
 export interface Objects {
   read(object: KubeObject): Promise<KubeObject | undefined>;
-  /** Server-side apply, in the name of Talos. */
-  apply(object: KubeObject, dryRun: boolean): Promise<void>;
+  /** Server-side apply, in the name of Talos. @returns the object as it is afterwards. */
+  apply(object: KubeObject, dryRun: boolean): Promise<KubeObject>;
 }
 
 export interface ManifestUpdate extends Pick<StepContext, 'clock' | 'signal' | 'report'> {
@@ -24,16 +25,15 @@ export interface ManifestUpdate extends Pick<StepContext, 'clock' | 'signal' | '
 /** Talos adds it when it creates an object. `talosctl upgrade-k8s` prunes only objects that have it. */
 const INVENTORY = 'config.k8s.io/owning-inventory';
 const LOOK_EVERY = 2_000;
+/** Seconds. These pods have no probe, so one that crashes on a new flag is Ready for a moment, and the next one would follow. */
+const MUST_RUN_FOR = 10;
 
 /** Applies the manifest, and waits until all pods are replaced. Deletes nothing. @throws PreconditionFailed. */
-export async function updateComponent(
-  { name, workload, others }: ManifestComponent,
-  updating: ManifestUpdate,
-): Promise<void> {
+export async function updateComponent(component: ManifestComponent, updating: ManifestUpdate): Promise<void> {
   const { kubernetes, objects, clock, signal, report, timeout } = updating;
-  // The image comes last: it shows the next run whether this one has finished.
+  const { name, workload } = component;
   const own = await Promise.all(
-    [...others, workload].map(async (object) => ownPart(object, await objects.read(object))),
+    objectsToApply(component).map(async (object) => ownPart(object, await objects.read(object))),
   );
   for (const dryRun of [true, false]) for (const object of own) await objects.apply(object, dryRun);
   const live = async (): Promise<Workload> => (await readWorkloads(kubernetes))(workload) ?? workload;
@@ -50,6 +50,23 @@ export async function updateComponent(
       throw new PreconditionFailed({ message, remedy: { fix } });
     },
   });
+}
+
+/** The workload comes last: it shows the next run whether this one has finished. */
+function objectsToApply({ runs, wanted, workload, others }: ManifestComponent): KubeObject[] {
+  const spec = { ...workload.spec, ...(runs === wanted && { minReadySeconds: MUST_RUN_FOR }) };
+  const settings = flannelSettingsIn(others);
+  if (!settings) return [...others, { ...workload, spec }];
+  const digest = hash('sha256', JSON.stringify(settings.data ?? {})).slice(0, 12);
+  const stamped = <T extends { annotations?: Record<string, string> }>(metadata: T): T => ({
+    ...metadata,
+    annotations: { ...metadata.annotations, [SETTINGS_DIGEST]: digest },
+  });
+  const template = { ...spec.template, metadata: stamped(spec.template?.metadata ?? {}) };
+  return [
+    ...others.map((one) => (one === settings ? { ...one, metadata: stamped(one.metadata) } : one)),
+    { ...workload, spec: { ...spec, template } },
+  ];
 }
 
 function ownPart(wanted: KubeObject, live: KubeObject | undefined): KubeObject {
@@ -91,9 +108,9 @@ export function objectsOf(kubeconfig: string): Objects {
         throw error;
       }),
     // Forced, because Kubernetes counts what older releases of Talos have created as another manager's.
-    apply: async (object, dryRun) => {
+    apply: (object, dryRun) => {
       const strategy = library.PatchStrategy.ServerSideApply;
-      await api.patch(object as Given, undefined, dryRun ? 'All' : undefined, 'talos', true, strategy);
+      return api.patch(object as Given, undefined, dryRun ? 'All' : undefined, 'talos', true, strategy);
     },
   };
 }

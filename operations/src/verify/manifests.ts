@@ -4,7 +4,8 @@ import { proxOps } from '../runtime/findings/remedy.js';
 
 export const manifestsCheck: Check = {
   id: 'manifests',
-  describe: "kube-proxy, flannel and CoreDNS have the images of Talos' manifests, unless others manage them",
+  describe:
+    "kube-proxy, flannel and CoreDNS have the images and settings of Talos' manifests, unless others manage them",
   how: 'talosctl get manifests on every control plane; Kubernetes: DaemonSets and Deployments in kube-system',
   run: async ({ session, access }) => {
     const components = await compareManifests(session, access.controlPlanes);
@@ -12,10 +13,15 @@ export const manifestsCheck: Check = {
     const problems = components
       .filter(({ state }) => state === 'outdated')
       .map(({ name, runs, wanted }) =>
-        symptom(
-          `${name} has ${runs}, not ${wanted}. Next: ${proxOps('roll')}`,
-          `${name} runs ${runs} instead of ${wanted}. The next rollout updates it.`,
-        ),
+        runs === wanted
+          ? symptom(
+              `${name} has other settings. Next: ${proxOps('roll')}`,
+              `${name} runs with other settings than the stack file has. The next rollout updates it.`,
+            )
+          : symptom(
+              `${name} has ${runs}, not ${wanted}. Next: ${proxOps('roll')}`,
+              `${name} runs ${runs} instead of ${wanted}. The next rollout updates it.`,
+            ),
       );
     const notes = { current: '', outdated: '', foreign: ' (managed by others)', mixed: ' (the control planes differ)' };
     const found = components.map(({ name, state }) => `${name}${notes[state]}`);

@@ -8,15 +8,17 @@ const said = (role: 'controlplane' | 'worker', ...names: string[]) =>
 
 describe('a setting that Talos stores, and does not bring to an existing object', () => {
   it('is named with what stays, and how to change that', () => {
-    assert.match(
-      said('controlplane', 'cluster.proxy.extraArgs').join(),
-      /kube-proxy keeps its flags.*edit daemonset kube-proxy/,
-    );
     assert.match(said('controlplane', 'cluster.coreDNS.disabled').join(), /keeps running.*delete deployment coredns/);
     assert.match(said('controlplane', 'cluster.inlineManifests').join(), /stay as they are/);
   });
 
-  it('is not an image, which a rollout applies, nor a setting of a worker', () => {
-    assert.deepEqual([said('controlplane', 'cluster.proxy.image'), said('worker', 'cluster.proxy.mode')], [[], []]);
+  it('is no image or flag, which a rollout applies, nor a setting of a worker', () => {
+    assert.deepEqual(
+      [
+        said('controlplane', 'cluster.proxy.image', 'cluster.proxy.extraArgs'),
+        said('worker', 'cluster.proxy.disabled'),
+      ],
+      [[], []],
+    );
   });
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { InstalledSystem } from '../../../lab/talos/disk';
-import { afterUpgrade, nicNames, type Booted } from '../../../lab/talos/kernel-args';
+import { afterUpgrade, commandLine, nicNames, type Booted } from '../../../lab/talos/kernel-args';
 
 const NICS = ['net0', 'net2'].map((slot) => ({ slot, mac: '', bridge: 'vmbr0' }));
 const BY_SLOT = { schematic: '-net.ifnames', version: 'v1.12.4' };
@@ -33,5 +33,14 @@ describe('lab: the names of NICs', () => {
     assert.equal(upgraded(booted(BY_SLOT, { grubUseUKICmdline: true })), 'ens20');
     assert.equal(upgraded(booted(BY_SLOT, {}, { uefi: true })), 'ens20');
     assert.equal(upgraded(booted({ ...BY_SLOT, platform: 'metal' })), 'ens20');
+  });
+});
+
+describe('lab: the kernel command line', () => {
+  it('loses the arguments of the image in an upgrade, unless GRUB is told to use them', () => {
+    const image = { schematic: 'intel_iommu=on', version: 'v1.13.0' };
+    const has = (boot: Booted) => commandLine({ ...boot, system: afterUpgrade(boot, image) }).includes(image.schematic);
+    assert.ok(commandLine(booted(image)).includes(image.schematic));
+    assert.deepEqual([has(booted(image)), has(booted(image, { grubUseUKICmdline: true }))], [false, true]);
   });
 });

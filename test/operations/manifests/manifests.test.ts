@@ -38,7 +38,7 @@ describe("Talos' manifests", () => {
     const edited = { metadata: { name: 'coredns', ...setBy('kubectl-edit', { 'f:data': { 'f:Corefile': {} } }) } };
     const objects = {
       read: ({ kind }: KubeObject) => Promise.resolve(kind === 'ConfigMap' ? edited : kubernetes.at(PATH)),
-      apply: (object: KubeObject, dryRun: boolean) => Promise.resolve(void (dryRun || applied.push(object))),
+      apply: (object: KubeObject, dryRun: boolean) => Promise.resolve((dryRun || applied.push(object), object)),
     };
     const spec = { ...deployment('dns:2').spec, replicas };
     for (let updatedReplicas = 1; updatedReplicas <= newPods; updatedReplicas++) {

@@ -1,3 +1,4 @@
+import { parse } from 'yaml';
 import { KubernetesUnreachable, type Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { LinstorUnreachable, type Linstor } from '@prox-ops/operations/clients/linstor/client';
 import { ProxmoxError, type Proxmox } from '@prox-ops/operations/clients/proxmox/client';
@@ -177,7 +178,8 @@ function talosOf(world: World, process: Process): Talos {
       return on(address, 'apply-config', apply, write);
     },
     logs: (address, source) => on(address, `logs ${source}`, (vm) => outside.logOf(vm, source)),
-    readFile: (address, path) => on(address, `read ${path}`, () => outside.arpTable),
+    readFile: (address, path) =>
+      on(address, `read ${path}`, (vm) => (path === '/proc/cmdline' ? commandLineOf(world, vm) : outside.arpTable)),
     clock: (address, server) =>
       on(address, 'time', (vm) => (outside.queryTime(vm, server), { server: 'ntp', machine: 0, reference: 0 })),
     maintenanceStatus: (address) => on(address, 'get machinestatus', statusOf, { insecure: true }),
@@ -223,6 +225,7 @@ function talosOf(world: World, process: Process): Talos {
         (vm) => {
           if (vm.platform && !image.includes(`/${vm.platform}-installer/`))
             world.truth.violate(`${vm.name} runs the platform ${vm.platform}, but it got the installer ${image}`);
+          vm.ignoresImageArguments = !vm.platform && !/grubUseUKICmdline"?: ?true/.test(settings.of(vm)?.active ?? '');
           world.truth.reboot(process, vm, image.split(':').at(-1), /installer\/(\w+):/.exec(image)?.[1]);
         },
         write,
@@ -247,12 +250,18 @@ function specsOf(
     ...machines.outside.specs,
     systeminformation: [{ uuid }],
     addresses: [{ address: `${address}/24` }],
-    ...(platform && {
-      platformmetadatas: [{ platform }],
-      extensionstatuses: [{ metadata }],
-      securitystates: [{ bootedWithUKI: true }],
-    }),
+    ...((platform ?? kernelArgumentsOf(metadata.extraInfo).length > 0) && { extensionstatuses: [{ metadata }] }),
+    ...(platform && { platformmetadatas: [{ platform }], securitystates: [{ bootedWithUKI: true }] }),
   };
+}
+
+function kernelArgumentsOf(schematic = ''): string[] {
+  return schematic.includes('extraKernelArgs') ? (parse(schematic) as Any).customization.extraKernelArgs : [];
+}
+
+function commandLineOf({ schematics }: World, { release, platform = 'nocloud', ignoresImageArguments }: Vm): string {
+  const ofImage = ignoresImageArguments ? [] : kernelArgumentsOf(schematics.get(release.schematic));
+  return [`talos.platform=${platform}`, ...ofImage.filter((one) => !one.startsWith('-'))].join(' ');
 }
 
 /** Only the platform nocloud calls a NIC eth0, unless its image says otherwise. */

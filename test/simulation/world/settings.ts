@@ -20,7 +20,8 @@ export function configurationOf({ talos, cluster: { timeServers, nameservers } }
   const server = role === 'controlplane' ? { apiServer: { image: `registry.k8s.io/kube-apiserver:${version}` } } : {};
   const cluster = talos.patches[role].map((patch) => patch['cluster'] as object);
   const text = (parts: object[]): string => JSON.stringify(parts.reduce(merged));
-  return `machine: ${text([own, ...patches])}\ncluster: ${text([server, ...cluster])}\n`;
+  const boot = (talos.contract ?? release.talos) >= 'v1.12' ? { install: { grubUseUKICmdline: true } } : {};
+  return `machine: ${text([own, boot, ...patches])}\ncluster: ${text([server, ...cluster])}\n`;
 }
 
 function merged(base: object, patch: object): object {

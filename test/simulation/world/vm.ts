@@ -23,6 +23,8 @@ export interface Vm {
   nextBoot?: BootEntry | undefined;
   /** The entry of its boot menu that is not the default. */
   otherEntry?: BootEntry | undefined;
+  /** An upgrade has written GRUB's command line without the kernel arguments of the image. Adopted machines have no GRUB. */
+  ignoresImageArguments?: boolean;
   address: string;
   /** Only in an adopted cluster: the platform of its Talos, and the MAC address of its NIC. */
   platform?: 'metal' | 'nocloud';

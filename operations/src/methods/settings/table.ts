@@ -274,14 +274,18 @@ export const TABLE = {
     because: 'Kubernetes evicts running pods',
     settings: { machine: 'nodeTaints' },
   },
+  bootLoader: {
+    effect: 'at once',
+    because: 'the next upgrade in place reads it',
+    settings: { 'machine.install': 'grubUseUKICmdline' },
+  },
   labels: {
     effect: 'cannot hurt',
     because: 'nothing that runs on the node reads it',
     settings: {
       '': 'version persist',
       machine: 'nodeLabels nodeAnnotations nodeTaints',
-      'machine.install':
-        'disk diskSelector image wipe bootloader extensions extraKernelArgs legacyBIOSSupport grubUseUKICmdline',
+      'machine.install': 'disk diskSelector image wipe bootloader extensions extraKernelArgs legacyBIOSSupport',
       'machine.kubelet.extraConfig': 'registerWithTaints',
     },
   },

@@ -70,6 +70,7 @@ export const BLOCKER_CODES = {
   'health-check-fails': 'A health check fails before the drain.',
   'host-drained': 'A host is drained, and its nodes must return to service first.',
   'host-unavailable': 'Proxmox cannot reach or manage the host of a node.',
+  'kernel-argument-ignored': 'After an upgrade in place, GRUB would boot without a kernel argument of the image.',
   'kubelet-silent': 'The kubelet of a node does not report, but its machine may still write to volumes.',
   'kubelet-too-new': 'A kubelet would be newer than an API server.',
   'kubelet-too-old': 'A kubelet would be too many minor releases older than an API server.',
@@ -271,7 +272,7 @@ export const WARNING_CODES = {
   'release-failed-before': 'The release was rolled back on a node before.',
   'setting-loss-accepted':
     'A node loses a setting that the stack file lacks, and `rollout.acceptMissing` accepts that.',
-  'setting-only-stored': 'A changed setting reaches only new objects or VMs.',
+  'setting-only-stored': 'A setting is not in effect, and no rollout applies it to the existing object or machine.',
   'storage-depends-on-host': 'A storage system would lose its majority if one host died.',
   'storage-majority-on-fewer-hosts':
     'After this run, the majority of a storage system depends on fewer hosts than now.',

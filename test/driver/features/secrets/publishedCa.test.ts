@@ -55,6 +55,6 @@ describe('the wait for the CA that new pods get', () => {
 
   it("does not let the driver's role read further ConfigMaps", () => {
     const names = PERMISSIONS.filter(({ resource }) => resource === 'configmaps').map(({ name }) => name);
-    assert.deepEqual(names, ['longhorn-default-setting', 'cilium-config']);
+    assert.deepEqual(names, ['longhorn-default-setting', 'kube-flannel-cfg', 'cilium-config']);
   });
 });

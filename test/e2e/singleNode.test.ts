@@ -1,6 +1,7 @@
 import { setKey } from '../support/engine-cluster';
 import { useLab } from '../support/lab-suite';
 import { testCatchUp } from './cases/catchUp';
+import { testDebugOutput } from './cases/debugOutput';
 import { testInventedTalos } from './cases/inventedTalos';
 import { testSecondYear } from './cases/secondYear';
 
@@ -15,6 +16,7 @@ describe('a single node with Cilium', () => {
     await engine.exits(0, 'up');
   });
 
+  testDebugOutput(engine);
   testSecondYear(engine);
   testCatchUp(engine, BASE);
 });

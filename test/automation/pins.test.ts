@@ -74,7 +74,7 @@ describe('pinned versions', () => {
   it('have a schema for editors that is up to date (npm run schema) and accepts the file', () => {
     const committed = readFileSync(join(REPOSITORY, 'config/schemas/versions.schema.json'), 'utf8');
     assert.equal(committed, `${JSON.stringify(pinsSchema(), null, 2)}\n`);
-    const validate = new Ajv().compile(pinsSchema());
+    const validate = new Ajv({ strict: false }).compile(pinsSchema());
     assert.equal(validate(parse(text())), true, JSON.stringify(validate.errors));
     assert.equal(validate({ ...parse(text()), tools: { pulumi: 'latest' } }), false);
   });

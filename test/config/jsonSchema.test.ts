@@ -64,7 +64,7 @@ const NOT_YAML = [
 
 describe('config/jsonSchema', () => {
   const committed = readFileSync(join(REPOSITORY, 'config/schemas/stack.schema.json'), 'utf8');
-  const accepts = new Ajv().compile(JSON.parse(committed) as object);
+  const accepts = new Ajv({ strict: false }).compile(JSON.parse(committed) as object);
   const read = (...path: string[]) => parse(readFileSync(join(REPOSITORY, ...path), 'utf8')) as unknown;
 
   it('is committed in its current version (npm run schema)', () => {

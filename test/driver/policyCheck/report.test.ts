@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import Ajv from 'ajv';
-import draft04 from 'ajv/lib/refs/json-schema-draft-04.json';
+import Ajv from 'ajv-draft-04';
 import schema from '@microsoft/jest-sarif/lib/schemas/sarif-2.1.0-rtm.5.json';
 import type { EngineEvent, OpType } from '@pulumi/pulumi/automation';
 import { isBlocked, type PolicyReport } from '../../../driver/policyCheck/check';
@@ -76,9 +75,12 @@ describe('driver/policyCheck reports', () => {
   });
 
   it('SARIF: is valid and has the line of each finding', () => {
-    const validate = new Ajv({ schemaId: 'auto', meta: false, unknownFormats: 'ignore' })
-      .addMetaSchema(draft04)
-      .compile(schema);
+    const formats = {
+      uri: (text: string) => URL.canParse(text),
+      'uri-reference': /^[^\s\\]*$/,
+      'date-time': /^\d{4}-.*Z$/,
+    };
+    const validate = new Ajv({ strict: false, unicodeRegExp: false, formats }).compile(schema);
     for (const each of [report, empty]) assert.ok(validate(sarifReport(each, lines)), JSON.stringify(validate.errors));
     assert.ok(!validate({ version: '2.1.0', runs: [{ results: [{}] }] }), 'the schema accepts invalid reports');
     const [first] = sarifReport(report, lines).runs[0]?.results ?? [];

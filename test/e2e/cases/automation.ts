@@ -101,7 +101,7 @@ export function testAutomation(engine: EngineLab): void {
         ['EventSource', 'eventsources/prox-ops-releases'],
         ['Sensor', 'sensors/prox-ops-rollout'],
       ] as const) {
-        const ajv = new Ajv({ schemaId: 'auto', unknownFormats: 'ignore', logger: false });
+        const ajv = new Ajv({ strict: false, logger: false });
         ajv.addSchema({ $id: 'events', definitions: closed(schema.definitions) });
         const validate = ajv.getSchema(`events#/definitions/io.argoproj.events.v1alpha1.${kind}Spec`);
         const { spec } = await api.get<Kube>(`${ARGO}/${path}`);

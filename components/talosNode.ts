@@ -218,7 +218,8 @@ export class TalosNode extends pulumi.ComponentResource {
     const schematic = nextSchematic(this.args);
     const refusal = this.noNewVm;
     // The template of a release that was set in the middle of a change does not exist yet, and a VM that stays needs none.
-    const template = refusal === undefined && !node.kept && !node.inPlace ? [templates.template(node.template)] : [];
+    const stays = node.kept ?? node.inPlace ?? node.upgraded;
+    const template = refusal === undefined && !stays ? [templates.template(node.template)] : [];
     const options: pulumi.CustomResourceOptions = {
       parent: this,
       provider: this.args.proxmox,

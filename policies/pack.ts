@@ -52,9 +52,8 @@ export const POLICIES: AnyPolicy[] = Object.values(TOPICS).flatMap((topic) => Ob
 /**
  * The policies for an update with or without targets. With targets, the program may describe only a part of the stack
  * (config/run/narrowing.ts), so policies on the whole stack are skipped. The full preview before such an update checks them.
- * @param noNode whether no node is a target, as in the update that creates templates.
  */
-export function policiesFor(targeted: boolean, noNode = false): AnyPolicy[] {
+export function policiesFor(targeted: boolean): AnyPolicy[] {
   if (!targeted) return POLICIES;
   // Skipped policies stay in the pack: the engine refuses configuration for a policy that is not in it.
   return POLICIES.map((policy) =>
@@ -63,17 +62,13 @@ export function policiesFor(targeted: boolean, noNode = false): AnyPolicy[] {
           ...policy,
           validateStack: (stack) => stack.notApplicable('a targeted update describes only a part of the stack'),
         }
-      : (noNode && policy === versions.nodeVersionsAgree) || policy === naming.vmTags
+      : policy === naming.vmTags
         ? skipped(policy)
         : withInputs(policy),
   );
 }
 
-/**
- * The engine passes a node that is no target as it is in the state. After a failed replacement that can be a new VM with
- * the old node's `NodeReady`. This must not block the templates of a release that may fix the node. And a VM that another tool
- * has made gets its tags only with its own update.
- */
+/** A VM that another tool has made gets its tags only with its own update, which a direct `pulumi up --target` may not be. */
 function skipped(policy: ResourceValidationPolicy): ResourceValidationPolicy {
   return { ...policy, validateResource: (resource) => resource.notApplicable('the update may not target this node') };
 }

@@ -221,7 +221,7 @@ function startView(log: RunLog, json: boolean): View {
  */
 export async function reconcileFirst(
   stack: Stack,
-  session: RunSession,
+  session: RunSession & { neededTemplates?: number[] },
   yes = false,
   preflight?: (interruptedVms: InterruptedCreation[]) => Promise<unknown>,
 ): Promise<void> {

@@ -54,10 +54,12 @@ export interface RolloutContext {
 /**
  * Changes nothing. Without the Kubernetes API, only the causes are known.
  * @param depth how far the machines are compared. `first build`: no cluster is asked, because that would take until a timeout.
+ * @param neededTemplates see `findInterruptedCreations`.
  */
 export async function readRolloutContext(
   view: StackView<Stack>,
   depth: Depth | 'first build' = 'manual changes',
+  neededTemplates?: number[],
 ): Promise<RolloutContext> {
   const { stack } = view;
   const { config, state } = await view.configAndState();
@@ -73,7 +75,7 @@ export async function readRolloutContext(
     readSnapshot(),
     stackLocks(stack),
     readToken(stack, config).catch(onError([CommandError], () => undefined)),
-    findInterruptedCreations(stack, state),
+    findInterruptedCreations(stack, state, { neededTemplates }),
   ]);
   // Without it, the plan skips its checks of Proxmox. That is right only if the snapshot reports that Proxmox is unreachable.
   const token = known ?? (siteIn({ snapshot }) && (await readToken(stack, config)));

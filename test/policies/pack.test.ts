@@ -56,16 +56,6 @@ describe('policies/pack', () => {
     assert.notDeepEqual((await runPolicies(policiesFor(false), untargeted)).violations, []);
   });
 
-  it('allows new templates when the state has a node’s new VM with the old `NodeReady`', async () => {
-    configureStack();
-    const schematic = 'a'.repeat(64);
-    const old = { talos: 'v1.12.4', kubernetes: 'v1.34.1', schematic };
-    const halfReplaced = withProps(cluster(), 'k8s-work-1-NodeReady', { release: old });
-    const blocked = await runPolicies(policiesFor(true), halfReplaced);
-    assert.ok(blocked.violations.some(({ policy }) => policy === 'node-versions-agree'));
-    assert.deepEqual((await runPolicies(policiesFor(true, true), halfReplaced)).violations, []);
-  });
-
   it('lets the SDK skip resources of other types in a targeted update, too', () => {
     const policy = policiesFor(true)
       .map(quietAboutUnknowns)

@@ -1,3 +1,4 @@
+import { nodeInLease } from './oneNodeFirst';
 import { NO_TROUBLE, type Call, type System, type Trouble } from './process';
 import type { SimulatedSite } from './site';
 import type { OutsideService } from './world/outside';
@@ -33,6 +34,8 @@ export type Fault =
   | { kind: 'outside'; lacks: OutsideService; seconds: number }
   /** The next machine that gets a release has a defect with it. */
   | { kind: 'bad machine'; how: Defect }
+  /** Templates cannot be built, or each takes hours. */
+  | { kind: 'bad templates'; how: 'fail' | 'hang' }
   /** A disk is full: of a node, or all storage pools. */
   | { kind: 'full disk'; node?: string; seconds: number }
   /** DRBD makes no progress. */
@@ -71,6 +74,9 @@ export const WRITES: Record<string, RegExp> = {
   'writing LINSTOR': /^linstor /,
   'writing etcd': /^talosctl etcd/,
 };
+
+/** The step of every request for a new template. */
+export const BUILDING = 'building a template';
 
 /** These happen with the next write. */
 const WRITES_ONLY: Fault['kind'][] = ['lost answer', 'refused write'];
@@ -113,6 +119,15 @@ export class Faults {
     }
     // The last change first: a later one may have saved what an earlier one had left.
     for (const repair of this.repairs.splice(0).reverse()) repair();
+    const { world } = this.site;
+    const { buildTemplate } = world;
+    // Nothing keeps a node that has its VM from returning now.
+    world.buildTemplate = () => {
+      const node = nodeInLease(world);
+      if (node !== undefined && machines.of(node))
+        world.truth.violate(`${node} is out of service while a template is built`);
+      return buildTemplate();
+    };
   }
 
   private trouble(call: Call): Trouble {
@@ -172,6 +187,9 @@ export class Faults {
       case 'bad machine':
         world.machines.nextDefect = fault.how;
         return {};
+      case 'bad templates':
+        this.repairs.push(this.spoilTemplates(fault.how));
+        return {};
       case 'colleague':
         if (fault.command === 'reboot') this.site.colleague('reboot', fault.node);
         else this.site.colleague(fault.command);
@@ -191,6 +209,15 @@ export class Faults {
       default:
         return this.forSomeTime(fault);
     }
+  }
+
+  /** @returns the repair. */
+  private spoilTemplates(how: 'fail' | 'hang'): () => void {
+    const { world } = this.site;
+    const { buildTemplate } = world;
+    world.buildTemplate = () =>
+      how === 'hang' ? world.clock.delay(120 * MINUTE) : Promise.reject(new Error('no space left on device'));
+    return () => void (world.buildTemplate = buildTemplate);
   }
 
   private forSomeTime(fault: Lasting): Trouble {
@@ -266,6 +293,7 @@ export class Faults {
 }
 
 function stepsOf({ process, request, writes }: Call): string[] {
+  if (request === 'import a template') return [BUILDING];
   if (!writes) return [process.step, process.driver.phase];
   return [process.step, process.driver.phase, ...Object.keys(WRITES).filter((step) => WRITES[step]?.test(request))];
 }

@@ -2,6 +2,8 @@ import { type ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client'
 import { type TalosCli, TalosError } from '@prox-ops/operations/clients/talos';
 import type { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
 import type { ProxmoxVm } from '@prox-ops/operations/clients/proxmox/client';
+import { valueAt } from '@prox-ops/operations/runtime/values';
+import type { PolicyPorts } from '../../driver/engine/policyPacks/policyConfig';
 import type { AccessPorts } from '../../driver/engine/access/access';
 import type { StackLock, StackLocks } from '../../driver/engine/locks/store';
 import type { BackendPorts, ClusterPorts } from '../../driver/engine/access/ports';
@@ -39,7 +41,13 @@ export interface Site {
   failedReleases?: FailedRelease[];
 }
 
-export type Ports = ReturnType<typeof filePorts> & AccessPorts & BackendPorts & ClusterPorts & PlanPorts & RenderPorts;
+export type Ports = ReturnType<typeof filePorts> &
+  AccessPorts &
+  BackendPorts &
+  ClusterPorts &
+  PlanPorts &
+  PolicyPorts &
+  RenderPorts;
 
 /** Everything outside one driver's process. It waits at each port while it is suspended, and forever if it was killed. */
 export function portsOf({ world, backend, file, events = [], failedReleases = [] }: Site, process: Process): Ports {
@@ -77,7 +85,7 @@ export function portsOf({ world, backend, file, events = [], failedReleases = []
       }) as unknown as TalosCli,
     kubernetes: () => session.kubernetes as KubernetesClient,
     provideTalosctl: nothing,
-    renderMachine: (config, node) => awake(() => world.render(config, node)),
+    renderMachine: (config, node, _secrets, patches) => awake(() => world.render(config, node, installerIn(patches))),
     readAccess: (_stack, config) => awake(() => accessOf(config, backend.isWhole ? file.read().plan : world.plan)),
 
     readStackFile: () => awake(() => file.read().config),
@@ -96,17 +104,24 @@ export function portsOf({ world, backend, file, events = [], failedReleases = []
     requireCurrentLayout: nothing,
     writeState: (_files, _stack, state) => awake(() => backend.write(state)),
     installPlugins: nothing,
+    // The simulated engine takes the text in place of the path.
+    secretFile: (_name, text) => Promise.resolve({ path: text, remove: () => undefined }),
 
     readHistory: () => Promise.resolve([]),
     readRecentEvents: () => Promise.resolve(events),
     readFailedReleases: () => Promise.resolve(failedReleases),
     latestSnapshot: nothing,
-    planDigest: () => '',
+    // As if a file were edited after each plan, so that no update leaves out the policies.
+    planDigest: () => String(events.filter(({ type }) => type === 'run.started').length),
     programDigest: () => '',
     factoryList: nothing,
     readTokenAccess: () =>
       Promise.resolve({ id: 'prox-ops', granted: backend.isWhole ? EVERYTHING : GRANTED, memberships: new Map() }),
   };
+}
+
+function installerIn(patches: object[]): string {
+  return patches.map((patch) => valueAt(patch, ['machine', 'install', 'image'])).findLast(Boolean) as string;
 }
 
 function viewOf({ id, engine, since }: Lock): StackLock {

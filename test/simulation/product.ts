@@ -8,6 +8,9 @@ export const ROOT = join(require.resolve('@prox-ops/operations/package.json'), '
 /** The compiled product, which is what users run. Its functions are typed by their sources. */
 interface Product {
   'build/components/nodeVm': typeof import('../../components/nodeVm');
+  'build/policies/pack': typeof import('../../policies/pack');
+  'build/policies/support/unknowns': typeof import('../../policies/support/unknowns');
+  'build/driver/engine/policyPacks/policyPacks': typeof import('../../driver/engine/policyPacks/policyPacks');
   'build/config/plan': typeof import('../../config/plan');
   'build/config/nodes/bootConfiguration': typeof import('../../config/nodes/bootConfiguration');
   'build/config/nodes/placement': typeof import('../../config/nodes/placement');

@@ -28,6 +28,8 @@ export interface RollRequest {
     /** Its owner has built it in this way, without prox-ops. */
     adopted?: ShapeName;
   };
+  /** Only with the method `history`: the other slot gets this Talos and becomes active, so its templates are built, too. */
+  release?: string;
   /** These nodes have no VM. */
   metal?: string[];
   /** Both slots have the same releases, and only their own installers. Needs the method `upgrade`. */

@@ -1,4 +1,4 @@
-import { WRITES, type Event, type Fault } from './faults';
+import { BUILDING, WRITES, type Event, type Fault } from './faults';
 import type { System } from './process';
 import { Random } from './random';
 import { changesSettings, SETTINGS as OF_SETTINGS, type RollRequest } from './request';
@@ -51,6 +51,8 @@ const PHASES = {
 };
 /** Each such seed drains a host, or shuts the cluster down. */
 const POWER_EVERY = 8;
+/** Half way between two of those, a seed has the whole stack, with templates that fail, hang or are killed. */
+const WITH_TEMPLATES = POWER_EVERY / 2;
 /** Requests of a step in which a fault may begin. */
 const REQUESTS = 25;
 /** Many steps have only some. */
@@ -60,6 +62,7 @@ const FIRST_REQUESTS = 5;
 export function scheduleOf(seed: number): Schedule {
   const random = new Random(seed);
   if (seed % POWER_EVERY === 0) return powerSchedule(seed, random);
+  if (seed % POWER_EVERY === WITH_TEMPLATES) return templateSchedule(seed, random);
   const method = random.pick(METHODS);
   const isInPlace = method !== 'replace' && method !== 'batch';
   const oneControlPlane = isInPlace && random.chance(0.15);
@@ -84,6 +87,30 @@ export function scheduleOf(seed: number): Schedule {
   }
   const how = { ...(isInPlace && { method }), ...(method === 'batch' && { parallel: 2 }), ...(manual && { manual }) };
   return { seed, nodes, ...how, ...(oneControlPlane && { oneControlPlane }), ...cluster, events };
+}
+
+/** A patch release is installed in place, and a minor release replaces the nodes. */
+function templateSchedule(seed: number, random: Random): Schedule {
+  const [release, method] = random.pick([
+    ['v1.12.5', 'upgrade'],
+    ['v1.12.5', 'upgrade'],
+    ['v1.13.0', 'replace'],
+  ] as const);
+  const nodes = [random.pick(random.chance(0.4) ? CONTROL_PLANES : WORKERS)];
+  if (random.chance(0.5)) nodes.push(random.pick(WORKERS.filter((name) => !nodes.includes(name))));
+  const kill = (): Fault => ({ kind: 'kill', who: random.pick(['driver', 'engine', 'both'] as const) });
+  const ofTemplates = random.pick<Fault>([
+    { kind: 'bad templates', how: 'fail' },
+    { kind: 'bad templates', how: 'hang' },
+    kill(),
+  ]);
+  const ofNode = eventOf(random, nodes, method);
+  const fault = random.pick<Fault>([kill(), kill(), { kind: 'bad machine', how: 'kubelet' }, { kind: 'Ctrl-C' }]);
+  const events = [
+    { step: BUILDING, request: 1 + random.below(2), fault: ofTemplates },
+    ofNode.fault.kind === 'kill' ? ofNode : { ...ofNode, fault },
+  ];
+  return { seed, nodes, method: 'history', release, keepsDisks: true, events };
 }
 
 function powerSchedule(seed: number, random: Random): Schedule {

@@ -4,6 +4,8 @@ import { StepError } from '@prox-ops/operations/runtime/errors';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { type ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import { runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';
+import type { NodePlan } from '../../config/plan';
+import type { StackConfig } from '../../config/schema';
 import type { RollOptions } from '../../driver/rollout/common/update';
 import type { FailedRelease } from '../../driver/plan/failedReleases';
 import type { LoggedEvent } from '../../driver/run/events';
@@ -28,6 +30,8 @@ import { World, type VolumeSpec } from './world/world';
 import type { RunSession } from '../../driver/run/session';
 
 const { rollBackOnRequest } = product('build/driver/rollout/commands/requestedRollback');
+const { installerImage } = product('build/config/plan');
+const { OWN_PACK } = product('build/driver/engine/policyPacks/policyPacks');
 const { roll } = product('build/driver/rollout/commands/roll');
 const { reconcile } = product('build/driver/engine/repairs/reconcile');
 const { drainHost, readHostPlan, resumeHost } = product('build/driver/features/power/host');
@@ -118,7 +122,7 @@ export class SimulatedSite implements Site {
       for (const node of plan.nodes)
         this.world.settings.add(
           this.world.machines.of(node.name)!,
-          configurationOf(config, node),
+          configurationOf(config, node, installerOf(config, node, this.world)),
           node.hardware.memory,
         );
     if (isWhole) this.describeWholeStack();
@@ -127,6 +131,10 @@ export class SimulatedSite implements Site {
     if (changesSettings(request.method)) this.file.changeSettings(request.method);
     else if (!['reboot', 'host', 'shutdown', 'history'].includes(request.method ?? ''))
       this.file.edit('active: a', 'active: b');
+    if (request.release !== undefined) {
+      this.file.edit(/(?<=b: \{ talos: )[^,]+/, request.release);
+      this.file.edit('active: a', 'active: b');
+    }
     if (request.manual) this.world.truth.rollback = 'manual';
     if (request.parallel !== undefined || request.method === 'host') this.world.truth.batch = request.nodes;
     if (request.ha) for (const node of request.nodes) this.world.machines.of(node)!.ha = 'started';
@@ -248,7 +256,7 @@ export class SimulatedSite implements Site {
     this.world.truth.rollback = 'requested';
     return this.run('laptop', 'rollback', async (options) => {
       await refuseCauses(options, 'rollback', [node]);
-      await reconcile(options);
+      await reconcile({ ...options, neededTemplates: [] });
       return `exit code ${await rollBackOnRequest(options, node, () => Promise.resolve(true))}`;
     });
   }
@@ -363,7 +371,8 @@ export class SimulatedSite implements Site {
     const log = this.log(process, notices);
     const { signal } = process.interrupt;
     this.world.tell(`${process.name}: prox-ops ${command}`);
-    const result = act({ stack, log, runId: `run-${process.pid}`, holder: process.name, signal, process })
+    const holder = process.name;
+    const result = act({ stack, log, runId: `run-${process.pid}`, holder, signal, process, policyPacks: [OWN_PACK] })
       .catch((error: unknown) => {
         if (!EXPECTED.some((kind) => error instanceof kind)) throw error;
         this.errorCode = error instanceof CommandError ? error.exitCode : 1;
@@ -421,6 +430,12 @@ export class SimulatedSite implements Site {
   }
 }
 
+/** That of the release which the node runs. */
+export function installerOf(config: StackConfig, node: NodePlan, { machines }: World): string {
+  const { schematic, talos } = machines.of(node.name)!.release;
+  return installerImage(config, node.installer ?? schematic, talos, node);
+}
+
 /** What a command prints as a message. Any other error is a defect. */
 const EXPECTED = [CommandError, StepError, ProxmoxError, KubernetesUnreachable, TalosError];
 
@@ -433,6 +448,7 @@ export interface Options {
   runId: string;
   holder: string;
   signal: AbortSignal;
+  policyPacks: string[];
 }
 
 /** No live view has to make room for a prompt. */

@@ -26,7 +26,7 @@ export async function runAbort(
 ): Promise<ExitCode> {
   // The situation is not recognised while the API servers are slow to answer.
   refuseDrainedHost(await tryReadLease(stack));
-  await reconcileFirst(stack, session, options.yes);
+  await reconcileFirst(stack, { ...session, neededTemplates: [] }, options.yes);
   await abortRollout({ stack, ...session }, node);
   return ExitCode.ok;
 }

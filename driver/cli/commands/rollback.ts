@@ -32,7 +32,7 @@ export async function rollbackCommand(
   return inSession({ project, stack, command: 'rollback', arguments: [node], options }, async (session) => {
     const files = await PlannedFiles.read(project);
     const run = { stack, ...session, policyPacks: packsFor(options, session.log) };
-    await reconcileFirst(stack, session, options.yes);
+    await reconcileFirst(stack, { ...session, neededTemplates: [] }, options.yes);
     const rollBack = () => rollBackOnRequest(run, node, askIn(session, options.yes));
     const exitCode = await withMemory({ project, log: session.log, isTemporary: isTemporaryRun() }, rollBack);
     if (!isTemporaryRun() && session.log.events.some(({ type }) => type === 'node.started'))

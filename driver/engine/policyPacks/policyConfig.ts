@@ -8,11 +8,16 @@ import { isMapping, mapping, type Mapping } from '../../../config/reading/values
 import { warn } from '../../../tools/print';
 import { CommandError, orFail } from '../../run/exit';
 import { checkPolicyText, type CheckedPolicies, type PolicyConfig } from '../../stack/policyFile';
+import { portsOr } from '../../stack/ports';
 import type { StackPlace } from '../../stack/settings';
 import { problemLine, problemText, stackFileOf } from '../../stack/stackFile';
 import { usersPacks } from '../../stack/usersPacks';
+import { withExceptions } from './exceptions';
 import { policiesIn } from './packPolicies';
 import { OWN_PACK } from './policyPacks';
+
+const policyPorts = portsOr({ secretFile });
+export type PolicyPorts = ReturnType<typeof policyPorts>;
 
 const warned = new Set<string>();
 
@@ -46,11 +51,13 @@ export async function readPolicyFile(stack: StackPlace, packs: string[]): Promis
 /**
  * Writes a configuration for each pack, in the same order, and keeps these files while `use` runs. Our pack gets the built-in
  * entries of the stack's policy file. A pack of the user gets the other entries, on top of its config.json.
+ * @param unjudged the URNs of resources whose violations do not count.
  */
 export async function withPackConfigs<T>(
   stack: StackPlace,
   packs: string[],
   use: (files: string[]) => Promise<T>,
+  unjudged: readonly string[] = [],
 ): Promise<T> {
   const read = packs.length > 0 ? await readPolicyFile(stack, packs) : undefined;
   const written: SecretFile[] = [];
@@ -58,7 +65,8 @@ export async function withPackConfigs<T>(
     for (const pack of packs) {
       const ours = read && { ...read.builtIn, environments: read.environments };
       const config = pack === OWN_PACK ? (ours ?? packConfig(pack)) : overlaid(packConfig(pack), read?.others ?? {});
-      written.push(await secretFile('policies.json', JSON.stringify(config)));
+      const text = JSON.stringify(await withExceptions(pack, config, unjudged));
+      written.push(await policyPorts(stack).secretFile('policies.json', text));
     }
     return await use(written.map(({ path }) => path));
   } finally {

@@ -66,6 +66,8 @@ export interface UpdateOptions extends UpdateListeners, Consents {
   /** For the stack's update history. */
   message?: string;
   policyPacks?: string[];
+  /** URNs of resources whose violations of a policy do not count. */
+  unjudged?: readonly string[];
 }
 
 /** A failed update or preview, with the messages of the engine and of the step that failed. */
@@ -189,10 +191,11 @@ async function run(stack: Stack, options: UpdateOptions, act: Act, variables = {
       options.run ?? {},
     ),
   };
-  await withPackConfigs(stack, options.policyPacks ?? [], (policyPackConfigs) => {
+  const runWith = (policyPackConfigs: string[]): Promise<void> => {
     const configured: Act = (given) => act({ ...given, ...(given.policyPacks && { policyPackConfigs }) });
     return withNeededPlugins((more) => runOnce(stack, placed, configured, { ...memory, ...variables, ...more }));
-  });
+  };
+  await withPackConfigs(stack, options.policyPacks ?? [], runWith, options.unjudged);
 }
 
 async function runOnce(
@@ -242,7 +245,7 @@ class FailureCollector {
       this.stopped ??= stopped;
     }
     const violation = event.policyEvent;
-    if (violation?.enforcementLevel === 'mandatory')
+    if (violation?.enforcementLevel === 'mandatory' && !('exceptions' in violation))
       this.messages.push(`policy ${violation.policyName}: ${withoutColourCodes(violation.message)}`);
     this.urn ??= event.resOpFailedEvent?.metadata.urn;
   }

@@ -13,6 +13,7 @@ import { StackState } from '../state/state';
 import { changeState } from '../state/stateChange';
 import type { Deployment } from '../state/deployment';
 import { withCurrentToken } from './proxmoxToken';
+import { noteBegunTemplates } from './begunTemplates';
 import { settleDiskCopies } from './diskCopies';
 import { forgetLostHosts, noteDeletedVms } from './goneVms';
 import { followMovedDisks } from './movedDisks';
@@ -30,6 +31,8 @@ interface ReconcileOptions {
   signal?: AbortSignal;
   /** If the creation of VMs was interrupted, only return them: the user has not confirmed their removal yet. */
   keepInterruptedVms?: boolean;
+  /** The ids of the only templates whose interrupted creation concerns this run. The others are left to a later one. Default: all. */
+  neededTemplates?: number[] | undefined;
   /** Set if the whole cluster is about to be destroyed: the deletions that the user has confirmed for that. */
   teardown?: ConfirmedDeletions;
 }
@@ -118,7 +121,7 @@ async function correct(corrections: Correction[], context: Context): Promise<num
  * @throws CommandError when a VM may not be ours.
  */
 export async function reconcile(options: ReconcileOptions): Promise<InterruptedCreation[]> {
-  const { stack, signal, keepInterruptedVms = false, teardown } = options;
+  const { stack, signal, keepInterruptedVms = false, neededTemplates, teardown } = options;
   const report: Report = options.log.reconciled;
   let kept: InterruptedCreation[] = [];
   await changeState(stack, { report, signal }, async (exported) => {
@@ -130,6 +133,7 @@ export async function reconcile(options: ReconcileOptions): Promise<InterruptedC
     if (found) await refuseOtherProxmox(stack, state, found);
     const interruptedVms = await findInterruptedCreations(stack, state, {
       teardown,
+      neededTemplates,
       ...(found && { rows: found.vms }),
     });
     refuseInUse(interruptedVms);
@@ -144,6 +148,7 @@ export async function reconcile(options: ReconcileOptions): Promise<InterruptedC
       if (one.urn !== undefined) state.markDeleted(one.urn);
     }
     const corrected = placed + interruptedVms.length + (await correct(CORRECTIONS, { ...context, state })) > 0;
+    noteBegunTemplates(exported, neededTemplates);
     const renewed = await withCurrentToken(stack, state.withoutPending() as Deployment);
     if (renewed) report('the new API token of Proxmox is recorded in the state');
     return renewed ?? (corrected ? state.withoutPending() : undefined);

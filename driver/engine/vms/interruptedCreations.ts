@@ -14,7 +14,8 @@ import { LOST_STATE } from '@prox-ops/operations/runtime/findings/runbooks';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { ended, capitalized } from '@prox-ops/operations/runtime/words';
 import { onHost, person, withText } from '@prox-ops/operations/runtime/findings/ways';
-import { savedEtcd } from '../access/access';
+import { readLeaseRecord } from '@prox-ops/operations/lease/leaseRecord';
+import { connectKubernetes, savedEtcd } from '../access/access';
 import { begunVms } from './begunVms';
 import { Blocked } from '../../run/exit';
 import type { StackState } from '../state/state';
@@ -43,6 +44,8 @@ interface Search {
   teardown?: ConfirmedDeletions | undefined;
   /** All VMs, if the caller has read them. */
   rows?: ProxmoxRow[];
+  /** The ids of the only templates to look at. A node must not wait for the lock or the task of another one. Default: all. */
+  neededTemplates?: number[] | undefined;
 }
 
 const asBlocked = onError([PreconditionFailed], (error): never => {
@@ -58,21 +61,25 @@ export async function findInterruptedCreations(
   state: StackState,
   search: Search = {},
 ): Promise<InterruptedCreation[]> {
-  const { teardown } = search;
+  const { teardown, neededTemplates } = search;
   const destroys = teardown !== undefined;
   const config = await stackConfig(stack);
   // A run creates the secrets before any VM.
   if (config.proxmox.endpoint === '' || state.resources().length === 0) return [];
   const proxmox = await proxmoxOf(stack, config);
   const rows = search.rows ?? (await machines(proxmox.writer).catch(onError([ProxmoxError], () => [])));
-  const begun = (await begunVms(proxmox, rows, state, config)).filter(({ entry }) => entry ?? !destroys);
+  const begun = (await begunVms(proxmox, rows, state, config)).filter(
+    ({ vm, entry }) => (entry ?? !destroys) && isNeeded(vm, neededTemplates),
+  );
   if (begun.length === 0) return [];
   const { witnesses, hasCluster } = await witnessesFor(stack, state);
   const found: InterruptedCreation[] = [];
+  const mayWait = async ({ kind }: DoomedVm): Promise<boolean> =>
+    kind !== 'template' || destroys || neededTemplates !== undefined || !(await hasNodeOut(stack, state));
   for (const { vm, entry } of begun) {
     const consent = destroys ? (teardown[vm.vmId] ?? NO_CONSENT) : consentToRemove(hasCluster);
     const row = rows.find(({ vmid }) => vmid === vm.vmId);
-    const held = row && (await heldByTask(vm, row, witnesses).catch(onError([ProxmoxError], () => undefined)));
+    const held = row && (await heldByTask(vm, row, witnesses, mayWait).catch(onError([ProxmoxError], () => undefined)));
     const verdict = held?.verdict ?? (await checkDeletion(vm, witnesses, destroys ? 'owner' : 'all').catch(asBlocked));
     // Usually the clone had not begun. When the id belongs to another machine, creating the VM fails with that message.
     if (['gone', 'foreign'].includes(verdict.whose.is)) continue;
@@ -84,11 +91,25 @@ export async function findInterruptedCreations(
   return found;
 }
 
+/** See `Search.neededTemplates`. */
+export function isNeeded({ kind, vmId }: Pick<DoomedVm, 'kind' | 'vmId'>, neededTemplates?: number[]): boolean {
+  return kind !== 'template' || (neededTemplates?.includes(vmId) ?? true);
+}
+
+async function hasNodeOut(stack: Stack, state: StackState): Promise<boolean> {
+  if (state.halfReplacedNodes().length > 0) return true;
+  const config = await stackConfig(stack);
+  const read = async (): Promise<number | undefined> =>
+    (await readLeaseRecord(await connectKubernetes(stack, config), config.rollout.leaseNamespace))?.inProgress.length;
+  return state.isBuilt() && Boolean(await read().catch(() => undefined));
+}
+
 /** The deletion check waits for a lock. That cannot help if its task has died, or if a person has unlocked a running clone. */
 async function heldByTask(
   vm: DoomedVm,
   row: ProxmoxRow,
   { api, owner }: Witnesses,
+  mayWait: (vm: DoomedVm) => Promise<boolean>,
 ): Promise<Pick<Required<InterruptedCreation>, 'verdict' | 'obstacle'> | undefined> {
   const config = await readConfig(api, row);
   if (!looksLikeOurs(vm, config, owner)) return undefined;
@@ -101,7 +122,9 @@ async function heldByTask(
       obstacle: { message, next: withText(unlock, 'Then run the same command again, which removes that VM.') },
     };
   }
-  if (config.lock !== undefined || !isPlaceholder(config) || !(await isBeingCreated(api, row))) return undefined;
+  const isBusy =
+    config.lock === undefined ? isPlaceholder(config) && (await isBeingCreated(api, row)) : !(await mayWait(vm));
+  if (!isBusy) return undefined;
   const message = `${vmText(vm)} is not removed, because a task on ${row.node} may still be creating it.`;
   return { verdict, obstacle: { message, next: person('Try again when that task has ended.') } };
 }

@@ -16,7 +16,8 @@ import { planCluster } from '../../../config/plan';
 import { oppositeOf, type RunningRelease, slotOf, slotWith } from '../../../config/releases/slots';
 import type { StackConfig } from '../../../config/schema';
 import type { StackState } from '../../engine/state/state';
-import { templatesOf, withPreview } from '../common/prepare';
+import { previewForNodes } from '../common/ownViolations';
+import { neededBy, templateIdsIn, withPreview } from '../common/prepare';
 import { type WayBack, wayBackTo, noWayBack, talosRollback } from '../methods/wayBack';
 import { wantedSchematics } from '../../engine/state/schematics';
 import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
@@ -40,7 +41,8 @@ import type { NodeUpdateOptions } from '../common/update';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { recordInState } from '../methods/recordInState';
 import { permissionsUpTo } from '../../plan/permissions';
-import { doubtText } from '../../engine/vms/interruptedCreations';
+import { vmText } from '@prox-ops/operations/deletion/doomed';
+import { doubtText, type InterruptedCreation } from '../../engine/vms/interruptedCreations';
 import { askAboutNodes } from '../../plan/deletions';
 import { runProposal } from './frame';
 import { findingsOfPlan } from '../../plan/drift/inTheWay';
@@ -70,7 +72,7 @@ export async function rollBackOnRequest(
   if (typeof way === 'string') throw new Blocked(`${name} cannot be rolled back, because ${way}.`);
   const { talos: to, kubernetes } = release;
   const { slot } = way;
-  const plan = await planRoll(view, way.run, options.policyPacks);
+  const plan = await previewWayBack(options, view, name, way);
   const { methodWith, from, replacement } = await methodFor(options, view, name, way, plan);
   const needsTemplates = Boolean(replacement?.prepare.length);
   const replaces = replacement !== undefined;
@@ -91,7 +93,13 @@ export async function rollBackOnRequest(
   const deletions = replaces ? await askAboutNodes(stack, state, [name], 'data') : [];
   const { node } = (await nodeInputs(stack, name)).inputs;
   const inPlaceChange = { ...absenceOf(node, 'upgrade', from), to, release };
-  await preflight(run, view, way, { nodes: [inPlaceChange], prepare: [], ...replacement, deletions });
+  const begun = await preflight(run, view, way, { nodes: [inPlaceChange], prepare: [], ...replacement, deletions });
+  const doubts = [
+    ...deletions.map(doubtText),
+    ...begun.map(
+      (one) => ` ${vmText(one.vm)} is deleted first, because its creation was interrupted.${doubtText(one)}`,
+    ),
+  ];
   const question = `Roll ${name} back to ${target} ${replaces ? 'on a new VM' : 'in place'}, and keep it on that release?`;
   const proposal = {
     command: 'rollback',
@@ -99,7 +107,7 @@ export async function rollBackOnRequest(
     changes: [{ name, role: config.nodes[name]?.role ?? '', from, to, action: planned }],
     permissions: permissionsUpTo([name], replaces ? 'delete' : 'stop'),
     deletions,
-    confirm: async () => !run.signal.aborted && confirm(`${deletions.map(doubtText).join('')} ${question}`.trim()),
+    confirm: async () => !run.signal.aborted && confirm(`${doubts.join('')} ${question}`.trim()),
   };
   const stop = await runProposal(withPreview(options, plan), proposal, async (confirmed) => {
     const why = 'The command rollback has asked for it.';
@@ -113,18 +121,39 @@ export async function rollBackOnRequest(
   return stop?.exitCode ?? ExitCode.ok;
 }
 
-/** Judges the cluster as it is, and the next VM as the stack file will have it. @throws Blocked. */
+/** Another VM may have the id of a template that this node does not need. The preflight checks the ids that it does. */
+function previewWayBack(
+  { policyPacks }: NodeUpdateOptions,
+  view: StackView<Stack>,
+  name: string,
+  { run }: WayBack,
+  replace?: string[],
+): Promise<RollPlan> {
+  return previewForNodes([name], policyPacks, (packs) =>
+    planRoll(view, { ...run, acceptUsedIds: true }, packs, replace),
+  );
+}
+
+/**
+ * Judges the cluster as it is, and the next VM as the stack file will have it.
+ * @returns the node's template, if its creation was interrupted. @throws Blocked.
+ */
 async function preflight(
   run: NodeUpdateOptions,
   view: StackView<Stack>,
   { config }: WayBack,
   plan: PreflightPlan,
-): Promise<void> {
+): Promise<InterruptedCreation[]> {
   const replaced = plan.nodes.filter(({ present }) => !present);
-  const context = await readRolloutContext(view, replaced.length > 0 ? 'manual changes' : 'causes');
+  const context = await readRolloutContext(
+    view,
+    replaced.length > 0 ? 'manual changes' : 'causes',
+    templateIdsIn(plan.prepare),
+  );
   const manual = context.machines ? findingsOfPlan(config, context.machines, replaced, []) : [];
   const manualChanges = manual.filter(({ node }) => replaced.some(({ name }) => name === node));
   await requirePreflight(run, { ...plan, command: 'rollback', manualChanges }, { ...context, config });
+  return context.interruptedVms.filter(({ vm }) => vm.kind === 'template');
 }
 
 /**
@@ -164,7 +193,7 @@ async function methodFor(
   plan: RollPlan,
   isForced = false,
 ): Promise<ChosenMethod> {
-  const { stack, policyPacks } = given;
+  const { stack } = given;
   const { talos: to } = way.release;
   const { config, state } = await view.configAndState();
   refuse((await readPlan(stack, plan, { config, state }, { nodes: [] })).refused ?? []);
@@ -176,10 +205,15 @@ async function methodFor(
     const [noDisk, needs] = [noDiskFor(way.config, name), needNewVm(node)];
     if (noDisk && needs.length > 0)
       throw new Blocked(`${noNewVm(name, noDisk)} Its rollback needs one: ${reasonsOf(needs)}.`);
-    const prefersOwnVm = needs.length === 0 && !node.kubernetes && (await isNewVmWorse(view, back, way.config));
+    const prepare = neededBy(way.config, plan.prepare, [back]);
+    // A template may fail, and the successor of the only control plane has to restore etcd.
+    const isOnly = node.role === 'controlplane' && planCluster(config).controlPlanes.length === 1;
+    const prefersOwnVm =
+      needs.length === 0 &&
+      !node.kubernetes &&
+      (isOnly || prepare.length > 0 || (await isNewVmWorse(view, back, way.config)));
     // A machine that is down cannot install anything.
     if (noDisk || (prefersOwnVm && (await runningUnlessDown(stack, name)))) return inPlace(stack, node, way);
-    const { prepare } = templatesOf(plan);
     return {
       methodWith: (confirmed) => new Replacement(confirmed, back),
       from: node.from ?? '',
@@ -206,13 +240,13 @@ async function methodFor(
       `${name} cannot be rolled back by a replacement, because it has no VM. If it does not boot, choose the previous Talos in ` +
         `its boot menu, and run ${proxOps('abort')}`,
     );
-  return methodFor(given, view, name, way, await planRoll(view, way.run, policyPacks, [name]), true);
+  return methodFor(given, view, name, way, await previewWayBack(given, view, name, way, [name]), true);
 }
 
 /** @param config as it will be after the rollback. */
 async function isNewVmWorse(view: StackView<Stack>, back: PlannedNode, config: StackConfig): Promise<boolean> {
   if (drawbackOfNewVm(back) !== undefined) return true;
-  const context = await readRolloutContext(view);
+  const context = await readRolloutContext(view, 'manual changes', []);
   const planOf = (nodes: PlannedNode[]): PreflightPlan => ({
     command: 'rollback',
     prepare: [],

@@ -26,7 +26,14 @@ import { namesOf } from '../../show/planView';
 import { finishLateJoins } from '../common/lateJoins';
 import { usersLosses } from '../../engine/state/usersResources';
 import { blockWithoutLease, warnOfCauses } from '../guards/causes';
-import { finishBeforeAdoption, finishOnly, removeInterruptedVms, revertSettings } from './leftovers';
+import {
+  finishBeforeAdoption,
+  finishDespite,
+  finishOnly,
+  removeInterruptedVms,
+  revertSettings,
+  withDueTemplates,
+} from './leftovers';
 import { readPass, type Next, type Pass, type Request } from './rollPass';
 import { namesInProgress } from '../common/namesInProgress';
 
@@ -54,12 +61,20 @@ function isResult(next: Next): next is Result {
 
 /** One plan, from the preview to the last update. Whatever changes the cluster before the confirmation ends this plan. */
 async function planAndRun(request: Request): Promise<Next> {
-  const pass = await readPass(request);
-  const { options, context } = pass;
-  const afterLeftovers = (await revertSettings(pass)) ?? finishBeforeAdoption(pass);
+  const read = await readPass(request).catch((error: unknown) => finishDespite(request, error));
+  if (!('context' in read)) return read;
+  const afterLeftovers = (await revertSettings(read)) ?? finishBeforeAdoption(read);
   if (afterLeftovers) return afterLeftovers;
 
-  const plan = await planAsRoll(options.stack, pass.previewed, context, options);
+  const whole = await planAsRoll(read.options.stack, read.previewed, read.context, read.options).catch(
+    (error: unknown) => finishDespite(request, error),
+  );
+  if (!('prepare' in whole)) return whole;
+  return runIfReady(...withDueTemplates(read, whole));
+}
+
+async function runIfReady(pass: Pass, plan: FullPlan): Promise<Next> {
+  const { options, context } = pass;
   options.log.emit({ type: 'run.planned', nodes: [...new Set([...namesOf(plan.nodes), ...nodesLeftOut(plan)])] });
   // A node that turns out to have joined is planned again, like any other.
   if (await finishLateJoins(options, context.state, plan.deletions ?? [])) return options;
@@ -78,7 +93,10 @@ async function planAndRun(request: Request): Promise<Next> {
   const tooLate = await endIfLate(pass, plan, deadline);
   if (tooLate) return tooLate;
 
-  await enforceChangePolicies(options, { ...plan, nodes: plan.pending }, plan.nodes);
+  const part = await enforceChangePolicies(options, { ...plan, nodes: plan.pending }, plan.nodes).catch(
+    (error: unknown) => finishDespite(options, error),
+  );
+  if (part) return part;
   const confirmed = await confirmRun(options, proposalOf(pass, plan, report));
   if (!confirmed) return stoppedBy(notConfirmed(), options.log);
   return runPlan({ ...pass, options: confirmed }, plan, urgent, deadline);
@@ -119,7 +137,7 @@ async function preflight(
 
 /** The machine configurations that are applied before the first node, and also if the rollout is blocked. */
 function urgentIn({ options, context, inProgress, interruptedVms, previewed }: Pass, plan: FullPlan): ResourceChange[] {
-  if (plan.refused?.length || interruptedVms.length > 0) return [];
+  if (plan.refused?.length || interruptedVms.length > 0 || options.onlyRestores) return [];
   // A node that was interrupted in the drain for its settings must still get them with checks and a way back.
   const later = plan.nodes.filter(
     ({ name, action, forced }) =>
@@ -173,7 +191,8 @@ async function runPlan(
   // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.
   const flux = 'unbuilt' in snapshot && { suspendFlux: [] };
   const clones = { linkable: linkableNodes(config, snapshot), copyable: copyableNodes(config, snapshot) };
-  const run = { ...options, ...flux, ...clones, planDigest: digest };
+  // Without the digest, our policies judge each update. The preview of a run that only restores may have had none.
+  const run = { ...options, ...flux, ...clones, ...(!options.onlyRestores && { planDigest: digest }) };
   // After a part, the wider run is the one to continue.
   const selection = options.afterPart ? { stack: options.stack } : options;
   const continuation = new Continuation(selection, namesOf(plan.nodes), config);

@@ -1,23 +1,24 @@
 import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
-import { isUndefined } from 'es-toolkit/predicate/isUndefined';
+import { named } from '@prox-ops/operations/runtime/words';
 import { changesSettings, isDrained } from '../../../config/planner/change';
 import { planNextBatch } from '../../plan/batches';
 import { causesOfUnfinished } from '../../plan/drift/compareNow';
 import type { FullPlan } from '../../plan/readPlan';
 import type { PlannedNode } from '../../plan/rollPlan';
-import { ExitCode, messageOf } from '../../run/exit';
+import { ExitCode } from '../../run/exit';
 import { failureIn, recordOf } from '../../run/record';
 import { causeLines } from '../../show/findings';
 import type { RolloutStatus } from '../cluster/rolloutStatus';
 import type { Deadline } from '../common/deadline';
 import { tryReadLease } from '../common/lease';
-import { afterSettings, outOfTime, stopped, type Result } from '../common/outcome';
+import { afterSettings, outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
 import type { RollOptions } from '../common/update';
 import { changeBatch } from '../methods/changeBatch';
-import { readNamesInProgress } from '../methods/nodesInProgress';
+import { readNamesInProgress, resumeNodesInProgress } from '../methods/nodesInProgress';
 import { afterRollback } from '../methods/rollback';
 import type { Continuation } from './continuation';
+import type { Preparation } from './preparation';
 import { changeInOrder, toContinue } from './loop';
 
 export interface NodeRollout {
@@ -28,13 +29,14 @@ export interface NodeRollout {
   deadline: Deadline;
   continuation: Continuation;
   status: RolloutStatus;
-  /** The first call creates the new release's templates and images on every host. @returns why that has failed. */
-  templates: () => Promise<string | undefined>;
+  preparation: Preparation;
+  /** The nodes that earlier runs have left out of service. */
+  inProgress: string[];
 }
 
 /** What `roll` adds to the loop: batches, pauses, time limits, and the checks of a script. */
 export function rollNodes(rollout: NodeRollout): Promise<Result | undefined> {
-  const { options, plan, nodes, status, deadline, continuation, templates } = rollout;
+  const { options, plan, nodes, status, deadline, continuation } = rollout;
   const unchecked: PlannedNode[] = [];
   return changeInOrder(options, {
     again: 'roll',
@@ -44,16 +46,12 @@ export function rollNodes(rollout: NodeRollout): Promise<Result | undefined> {
     change: async (batch, index) => {
       await status.rolling(`${listOf(batch)}, ${index + 1} of ${nodes.length}`);
       await status.flux.suspendAgain();
-      // Not earlier: a script's callback may run a command that needs the lock of the state.
-      const otherUpdateSucceeds = templates().then(isUndefined, () => false);
       const nextNode = batch.length > 1 ? undefined : nodes[index + 1]?.name;
-      const run = { ...options, otherUpdateSucceeds, nextNode };
+      const run = { ...options, nextNode };
       const change = (): Promise<unknown> => changeBatch(run, batch, [index, nodes.length], options.parallel);
-      await deadline.measure(batch, change).finally(() => otherUpdateSucceeds);
+      await deadline.measure(batch, change);
     },
     afterBatch: async (batch, left) => {
-      const failure = stoppedByPreparation(rollout, await templates());
-      if (failure) return failure;
       const isBack = (name: string): boolean => nodes.some((node) => node.name === name && !left.includes(node));
       options.goneNodes = plan.goneNodes?.filter((name) => !isBack(name));
       unchecked.push(...batch);
@@ -61,33 +59,50 @@ export function rollNodes(rollout: NodeRollout): Promise<Result | undefined> {
       if (!options.whyStopAfterNode || (await isOutOfService(options, left.slice(0, 1)))) return undefined;
       return askAfter(rollout, unchecked.splice(0));
     },
-    advice: async (batch, exitCode, index) => {
-      // Failed templates may be why the node has failed.
-      const cause = options.signal.aborted ? undefined : await templates().catch(messageOf);
-      return [cause, await adviceAfter(rollout, batch, exitCode, index)].filter(Boolean).join('\n') || undefined;
-    },
+    advice: (batch, exitCode, index) => adviceAfter(rollout, batch, exitCode, index),
   });
 }
 
-/** The end of a run whose preparation has failed for this cause. */
-export function stoppedByPreparation(
-  { options, continuation }: NodeRollout,
+/** The end of a run whose preparation has failed for this cause. It first returns every node to service that can do without. */
+export async function stoppedByPreparation(
+  { options, continuation, inProgress }: NodeRollout,
   cause: string | undefined,
-): Result | undefined {
+): Promise<Result | undefined> {
   if (cause === undefined) return undefined;
-  if (options.signal.aborted)
+  const { stack, log, signal } = options;
+  if (signal.aborted)
     return stopped(ExitCode.interrupted, `The run stopped before the next node. ${toContinue(options, 'roll')}`);
   const next = `The run has stopped before the next node. Fix the cause, then run ${continuation.command()}`;
-  return stopped(ExitCode.blocked, `${cause}\n${next}`);
+  if (inProgress.length === 0) return stopped(ExitCode.blocked, `${cause}\n${next}`);
+  await resumeNodesInProgress(options, [], []).catch((error: unknown) =>
+    log.progress(stoppedBy(error, log).message ?? ''),
+  );
+  const out = await readNamesInProgress(stack, await tryReadLease(stack));
+  if (out.length === 0) return stopped(ExitCode.blocked, `${cause}\n${next}`);
+  const still = `${named(out)} ${out.length === 1 ? 'is' : 'are'} still out of service.`;
+  return stopped(ExitCode.outOfService, `${cause}\n${still} ${next}`);
+}
+
+/** Prepares what the next node needs. @returns the changes that may go together with it, or why none may. */
+async function prepareNext(rollout: NodeRollout, left: PlannedNode[]): Promise<PlannedNode[] | Result> {
+  const { options, preparation, inProgress } = rollout;
+  const unfinished = inProgress.length > 0 ? await unfinishedIn(options, left) : [];
+  const inService = left.findIndex((node) => !unfinished.includes(node) && !options.goneNodes?.includes(node.name));
+  if (inService === 0) return (await stoppedByPreparation(rollout, await preparation.beforeNode(left))) ?? left;
+  const out = inService === -1 ? left : left.slice(0, inService);
+  const failure = await stoppedByPreparation(rollout, await preparation.onlyFor(out));
+  return failure ?? (left.some((node) => preparation.lacks(node)) ? out : left);
 }
 
 /** The nodes that may change now, or why none may. */
 async function nextBatch(rollout: NodeRollout, left: PlannedNode[]): Promise<PlannedNode[] | Result> {
   const { options, plan, nodes, status, deadline } = rollout;
+  const prepared = await prepareNext(rollout, left);
+  if (!Array.isArray(prepared)) return prepared;
   const allowed = new Set<PlannedNode>();
   // An answer of the script may take long. So after each, the batch, the pause and the time that is left are read again.
   for (;;) {
-    const { nodes: next, alone } = await planNextBatch(options, left);
+    const { nodes: next, alone } = await planNextBatch(options, prepared);
     const pause = await options.whyPaused?.();
     const fitting = pause === undefined ? deadline.fitting(next) : [];
     // A node that an earlier run has left out of service cannot wait.

@@ -1,6 +1,3 @@
-import { once } from 'es-toolkit/function/once';
-import { startFirstProbes } from '@prox-ops/operations/checks/earlyProbes';
-import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { readUnreadyText } from '@prox-ops/operations/workloads/unready';
 import { counted, named } from '@prox-ops/operations/runtime/words';
@@ -13,16 +10,14 @@ import { UpdateError } from '../../engine/pulumi/engine';
 import { hasLeftOnlyLeftovers } from '../../plan/deletions';
 import type { Comparison } from '../../plan/drift/compare';
 import { nodesLeftOut, type PlannedNode } from '../../plan/rollPlan';
-import { Blocked, CommandError, ExitCode } from '../../run/exit';
+import { Blocked, ExitCode } from '../../run/exit';
 import { unlessUnapplied, whyNotDone } from '../guards/inEffect';
-import { pullKubernetesImages } from '../methods/kubernetesImages';
 import { isLeaseHeldByAnotherRun } from '../common/lease';
 import { resumeNodesInProgress } from '../methods/nodesInProgress';
 import { updateRecorded } from '../methods/recordInState';
-import { stepOptions } from '../node/procedureRun';
-import { nodeInputs } from '../node/runningNode';
 import { outOfTime, stopped, stoppedBy, type Result } from '../common/outcome';
-import { needsNoPreparation, prepareFor } from '../common/prepare';
+import { prepareFor } from '../common/prepare';
+import { Preparation } from './preparation';
 import { RolloutStatus } from '../cluster/rolloutStatus';
 import { hasOutdatedComponents, updateComponents } from '../cluster/talosManifests';
 import { applyUpdate, type RollOptions } from '../common/update';
@@ -40,12 +35,18 @@ interface Rollout extends NodeRollout {
   skipUpdate: SkipUpdate;
   /** The machines after the last change. */
   after?: Comparison;
-  /** The nodes that earlier runs have left out of service. */
-  inProgress: string[];
 }
 
 /** The stages that follow the confirmation. The first one that returns a result ends the run. */
-const STAGES = [prepare, resumeNodes, rollNodes, finishRecorded, applyRemainingChanges, checkEffect, nameUnready];
+const STAGES = [
+  resumeNodes,
+  rollNodes,
+  finishPreparation,
+  finishRecorded,
+  applyRemainingChanges,
+  checkEffect,
+  nameUnready,
+];
 
 /** Suspends Flux, runs the stages, and resumes Flux however they end. */
 export async function rollOut(
@@ -64,8 +65,8 @@ export async function rollOut(
     beforeUpdate: () => status.flux.suspendAgain(),
     awaitingUpdate: new Map(),
   };
-  const templates = once(() => failureOf(prepareFor(run, { prepare: confirmed.plan.prepare, nodes: [] }, 'roll')));
-  const rollout: Rollout = { ...confirmed, options: run, kubernetes, status, skipUpdate, templates };
+  const preparation = new Preparation(run, config, confirmed.plan);
+  const rollout: Rollout = { ...confirmed, options: run, kubernetes, status, skipUpdate, preparation };
   let result: Result | undefined;
   try {
     for (const stage of STAGES) result ??= await stage(rollout);
@@ -97,55 +98,30 @@ function done({ options, plan: { downNodes = [] } }: Rollout): Result {
   return { outcome: 'done', exitCode: ExitCode.ok, ...(left.length > 0 && { message }) };
 }
 
-/** Does what the first node needs. If that is not the templates, `rollNodes` creates them during its change. */
-async function prepare(rollout: Rollout): Promise<Result | undefined> {
-  const { options, plan, nodes, inProgress } = rollout;
-  const [failure] = (await needsNoPreparation(options, plan, inProgress))
-    ? []
-    : await Promise.all([rollout.templates(), startTestPods(rollout)]);
-  const prepareNodes = async (): Promise<void> => {
-    await prepareFor(options, { prepare: [], nodes }, 'roll');
-    await pullKubernetesImages(options, nodes);
-  };
-  return stoppedByPreparation(rollout, failure ?? (await failureOf(prepareNodes())));
-}
-
-/**
- * They run while the first node waits for the templates. If they cannot start, its check starts them, and reports why.
- * A node that is down must not wait for an API that may not answer.
- */
-async function startTestPods({ options, nodes: [first], inProgress }: Rollout): Promise<void> {
-  if (!first || first.isVmGone || inProgress.length > 0) return;
-  await nodeInputs(options.stack, first.name)
-    .then(({ inputs }) =>
-      new NodeSteps(inputs, stepOptions(options, first.name)).withoutLease('preflight', startFirstProbes),
-    )
-    .catch(() => undefined);
-}
-
-async function failureOf(preparation: Promise<void>): Promise<string | undefined> {
-  try {
-    await preparation;
-    return undefined;
-  } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
-    const what = error instanceof UpdateError ? 'The templates and images could not be prepared.\n' : '';
-    return `${what}${error.message}`;
-  }
-}
-
 async function resumeNodes(rollout: Rollout): Promise<Result | undefined> {
+  const { options, plan, nodes, preparation, inProgress } = rollout;
   try {
-    rollout.nodes = await resumeNodesInProgress(rollout.options, rollout.plan.pending, rollout.nodes);
+    await prepareFor(options, { prepare: [], nodes }, 'roll');
+    // The members of a batch that have no VM get theirs when it is resumed.
+    const withoutVm = plan.pending.filter(({ name, action }) => action === 'finish' && inProgress.includes(name));
+    const failure =
+      inProgress.length > 1 && (await stoppedByPreparation(rollout, await preparation.onlyFor(withoutVm)));
+    if (failure) return failure;
+    rollout.nodes = await resumeNodesInProgress(options, plan.pending, nodes, (node) => preparation.lacks(node));
     return undefined;
   } catch (error) {
-    return stoppedBy(error, rollout.options.log);
+    return stoppedBy(error, options.log);
   }
+}
+
+async function finishPreparation(rollout: Rollout): Promise<Result | undefined> {
+  return stoppedByPreparation(rollout, await rollout.preparation.finish());
 }
 
 /** An update of the whole stack does that, too. */
 async function finishRecorded(rollout: Rollout): Promise<undefined> {
   const { options, plan } = rollout;
+  if (options.onlyRestores) return;
   if (!options.awaitingUpdate?.size || (nodesLeftOut(plan).length === 0 && needsWholeUpdate(rollout))) return;
   if (await rollout.skipUpdate(options.awaitingUpdate)) return;
   refuseOtherProgram(options, 'its last changes', 'roll');
@@ -162,7 +138,7 @@ function needsWholeUpdate({ plan, nodes }: Rollout): boolean {
 async function applyRemainingChanges(rollout: Rollout): Promise<Result | undefined> {
   const { options, plan, deadline } = rollout;
   const { stack, signal } = options;
-  if (nodesLeftOut(plan).length > 0) return undefined;
+  if (nodesLeftOut(plan).length > 0 || options.onlyRestores) return undefined;
   const pause = await options.whyPaused?.();
   if ((pause !== undefined || deadline.isOver()) && (plan.remaining.length > 0 || (await hasOutdatedComponents(stack))))
     return pause === undefined ? outOfTime(deadline.outOfTime([], true)) : paused('its last changes', pause, rollout);

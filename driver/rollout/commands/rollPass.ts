@@ -13,6 +13,7 @@ import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { updateDigest } from '../common/lastUpdate';
 import { leaseIn } from '../common/lease';
 import type { Result } from '../common/outcome';
+import { previewForNodes } from '../common/ownViolations';
 import { withPreview } from '../common/prepare';
 import { contextOf, type RollOptions } from '../common/update';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
@@ -37,6 +38,7 @@ export interface Pass {
   context: RolloutContext;
   /** The nodes that earlier runs have left out of service. */
   inProgress: string[];
+  /** They are removed before the rollout. While a node is out of service, templates are removed only when they are due. */
   interruptedVms: InterruptedCreation[];
   digest: string;
   previewed: RollPlan;
@@ -47,11 +49,13 @@ export async function readPass(options: Request): Promise<Pass> {
   const { stack, replace = [] } = options;
   const view = new StackView(stack);
   await refuseWrongNodes(view, options);
-  const interruptedVms = await reconcile({ ...options, keepInterruptedVms: true }).catch(async (error: unknown) => {
-    if (error instanceof Blocked) await cleanUpAfterCrash(options, await stackConfig(stack));
-    throw error;
-  });
-  if (interruptedVms.length === 0) {
+  const ofNodes = await reconcile({ ...options, keepInterruptedVms: true, neededTemplates: [] }).catch(
+    async (error: unknown) => {
+      if (error instanceof Blocked) await cleanUpAfterCrash(options, await stackConfig(stack));
+      throw error;
+    },
+  );
+  if (ofNodes.length === 0) {
     await refuseStaleState(view);
     const noteChange = (): void => options.log.noteChange();
     await addOwnershipTags(view, { report: options.log.reconciled, signal: options.signal, noteChange });
@@ -60,17 +64,23 @@ export async function readPass(options: Request): Promise<Pass> {
   const run = { ...options, programDigest: planPorts(stack).programDigest(stack) };
   const { previewed: known, policyPacks = [] } = options;
   const isKnown = known && known.digest === (await updateDigest({ stack, planDigest: digest, policyPacks }));
+  const preview = (forced: string[], acceptUsedIds: boolean): Promise<RollPlan> =>
+    options.onlyRestores
+      ? previewForNodes(options.nodes ?? [], policyPacks, (packs) =>
+          planRoll(view, { ...contextOf(options), acceptUsedIds: true }, packs, forced),
+        )
+      : planRoll(view, { ...contextOf(options), acceptUsedIds }, policyPacks, forced);
   const {
     previewed,
     cluster: context,
     requested,
   } = await previewAsRoll(view, options, async (forced, acceptUsedIds) =>
-    isKnown && isDeepStrictEqual(forced, known.replace ?? [])
-      ? known.plan
-      : planRoll(view, { ...contextOf(options), acceptUsedIds }, policyPacks, forced),
+    isKnown && isDeepStrictEqual(forced, known.replace ?? []) ? known.plan : preview(forced, acceptUsedIds),
   );
   if (requested.length > 0) run.replace = [...replace, ...requested];
   const inProgress = namesInProgress(leaseIn(context), context.state.halfReplacedNodes());
+  const templates = context.interruptedVms.filter(({ vm }) => vm.kind === 'template');
+  const interruptedVms = [...ofNodes, ...(inProgress.length === 0 ? templates : [])];
   return { options: withPreview(run, previewed), context, inProgress, interruptedVms, digest, previewed };
 }
 

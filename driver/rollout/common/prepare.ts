@@ -2,19 +2,31 @@ import { partition } from 'es-toolkit/array/partition';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import { swapAndStart } from '@prox-ops/operations/vm/ownSystemDisk';
-import { isOnlyDeleted, type RollPlan } from '../../plan/rollPlan';
+import { getsNewVm } from '@prox-ops/operations/preflight/action';
+import { type NodePlan, planCluster } from '../../../config/plan';
+import type { StackConfig } from '../../../config/schema';
+import { clusterPorts } from '../../engine/access/ports';
+import { reconcile } from '../../engine/repairs/reconcile';
+import { duration } from '../../run/format';
+import { isOnlyDeleted, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
 import type { ResourceChange } from '../../engine/pulumi/changes';
 import { recordVms } from '../../engine/repairs/repairs';
-import { GUARD_TYPE, IMAGE_TYPE, SCHEMATIC_TYPE, VM_TYPE, readState } from '../../engine/state/state';
+import { GUARD_TYPE, guardOf, IMAGE_TYPE, SCHEMATIC_TYPE, VM_TYPE, readState } from '../../engine/state/state';
 import { applyUpdate, type NodeUpdateOptions } from './update';
 import { proxmoxOf } from '../../engine/access/clients';
 import { recordDiskCopies } from '../../engine/repairs/diskCopies';
 import { CommandError, messageOf } from '../../run/exit';
 import { nodeOfResource } from '../../run/urn';
 
-/** Adds the URNs that the plan's preview deletes to the options for the updates of its run. */
+/** Milliseconds between two lines about an update of the templates, which prints nothing itself. */
+const SIGN_OF_LIFE = 120_000;
+
+/** Adds the URNs of the plan's preview to the options for the updates of its run. */
 export function withPreview<T extends NodeUpdateOptions>(options: T, { changes }: Pick<RollPlan, 'changes'>): T {
-  return changes ? { ...options, deleted: changes.filter(isOnlyDeleted).map(({ urn }) => urn) } : options;
+  if (!changes) return options;
+  const urnsOf = (some: ResourceChange[]): string[] => some.map(({ urn }) => urn);
+  const created = changes.filter(({ ops }) => ops.includes('create'));
+  return { ...options, deleted: urnsOf(changes.filter(isOnlyDeleted)), created: urnsOf(created) };
 }
 
 /** Creates what the updates of single nodes depend on. Call it before the first of them. @throws CommandError. */
@@ -31,7 +43,8 @@ export async function prepareFor(
     // In one update, the engine would delete a template only after it has created the one that needs its id.
     for (const part of partition(prepare, isOnlyDeleted).filter(({ length }) => length > 0)) {
       const targets = part.map(({ urn }) => urn);
-      await applyUpdate(options, { targets, run: { onlyNodes: [] }, message: `prox-ops ${command}: prepare`, signal });
+      const update = { targets, run: { onlyNodes: [] }, message: `prox-ops ${command}: prepare`, signal };
+      await withSignsOfLife(options, applyUpdate(options, update));
     }
     log.emit({ type: 'prepare.finished', ms: Date.now() - started });
   }
@@ -40,7 +53,20 @@ export async function prepareFor(
   if (vms.size > 0) await recordVms(stack, vms, { report: log.reconciled, signal });
 }
 
-/** The part of a plan's preparation that a new VM needs. Unlike add-ons, it works without the Kubernetes API. */
+async function withSignsOfLife({ stack, log }: NodeUpdateOptions, update: Promise<void>): Promise<void> {
+  const { clock } = clusterPorts(stack);
+  const ended = new AbortController();
+  const report = async (): Promise<void> => {
+    for (let waited = SIGN_OF_LIFE; ; waited += SIGN_OF_LIFE) {
+      await clock.delay(SIGN_OF_LIFE, ended.signal);
+      log.progress(`still creating the templates and images, for ${duration(waited)}`);
+    }
+  };
+  report().catch(() => undefined);
+  await update.finally(() => ended.abort());
+}
+
+/** The part of a plan's preparation that new VMs need. Unlike add-ons, it works without the Kubernetes API. */
 export function templatesOf({ prepare }: Pick<RollPlan, 'prepare'>): Pick<RollPlan, 'prepare' | 'nodes'> {
   return {
     prepare: prepare.filter(({ type }) => [SCHEMATIC_TYPE, IMAGE_TYPE, VM_TYPE, GUARD_TYPE].includes(type)),
@@ -48,22 +74,52 @@ export function templatesOf({ prepare }: Pick<RollPlan, 'prepare'>): Pick<RollPl
   };
 }
 
+/** The part of a preparation that these nodes need: their schematics, and for a new VM its template. */
+export function neededBy(config: StackConfig, prepare: ResourceChange[], nodes: PlannedNode[]): ResourceChange[] {
+  if (prepare.length === 0) return [];
+  const cluster = planCluster(config);
+  const planned = (some: PlannedNode[]): NodePlan[] =>
+    cluster.nodes.filter(({ name }) => some.some((node) => node.name === name));
+  const withNewVm = planned(nodes.filter(getsNewVm));
+  const templates = cluster.templates.filter(({ key }) => withNewVm.some(({ template }) => template === key));
+  const isNeeded = ({ type, name, before }: ResourceChange): boolean => {
+    if (type === SCHEMATIC_TYPE) return planned(nodes).some(({ variant }) => name === `schematic-${variant}`);
+    return templates.some(({ key, vmId, host, variant, release }) =>
+      // The name of an own image ends with its digest. Another template may have to give up the id.
+      type === IMAGE_TYPE
+        ? `${name}-`.startsWith(`image-${host}-${variant}-${release.talos}-`)
+        : type === VM_TYPE && (name === `template-${key}` || before?.vmId === vmId),
+    );
+  };
+  const needed = prepare.filter(isNeeded);
+  return prepare.filter((one) => needed.includes(one) || needed.some(({ urn }) => guardOf(urn) === one.urn));
+}
+
+/** The ids of the templates that a preparation creates. */
+export function templateIdsIn(prepare: ResourceChange[]): number[] {
+  return prepare.flatMap(({ type, after }) => (type === VM_TYPE && after ? Number(after.vmId) : []));
+}
+
+/** Removes the templates whose creation was interrupted. @param prepare only those that it creates again. @throws Blocked. */
+export async function removeBegunTemplates(options: NodeUpdateOptions, prepare?: ResourceChange[]): Promise<void> {
+  const neededTemplates = prepare && templateIdsIn(prepare);
+  if (neededTemplates?.length !== 0) await reconcile({ ...options, neededTemplates });
+}
+
 /**
- * Whether the first node can be changed while the plan's preparation runs. An upgrade in place and its way back use no template,
- * but they need a new schematic. Only one node gets a release before its templates exist: while they fail, each run would
- * otherwise upgrade one more. @param inProgress any other node among them may need a template to return to service.
+ * Whether this node can be changed before the plan's preparation. An upgrade in place and its way back use no template, but
+ * they need a new schematic. Only one node gets a release before its templates exist: while they fail, each run would
+ * otherwise upgrade one more.
  */
-export async function needsNoPreparation(
+export async function mayPrecedeTemplates(
   { stack }: NodeUpdateOptions,
-  { prepare, nodes: [first] }: Pick<RollPlan, 'prepare' | 'nodes'>,
-  inProgress: string[],
+  prepare: ResourceChange[],
+  next: PlannedNode,
 ): Promise<boolean> {
-  if (prepare.length === 0) return true;
   const isOfTemplate = ({ type }: ResourceChange): boolean => [IMAGE_TYPE, VM_TYPE, GUARD_TYPE].includes(type);
-  if (first?.action !== 'upgrade' || !prepare.every(isOfTemplate) || inProgress.some((name) => name !== first.name))
-    return false;
+  if (next.action !== 'upgrade' || !prepare.every(isOfTemplate)) return false;
   const state = await readState(stack);
-  return state.builtNodes().every(({ name }) => name === first.name || state.releaseOf(name)?.talos !== first.to);
+  return state.builtNodes().every(({ name }) => name === next.name || state.releaseOf(name)?.talos !== next.to);
 }
 
 interface VmInputs {

@@ -32,6 +32,8 @@ import { confirmedDeletionsIn } from '../../plan/deletions';
 import type { Deletion } from '../../engine/vms/doomed';
 import type { UsersLoss } from '../../engine/state/usersResources';
 import { usersLossLines } from '../../show/usersResources';
+import { isProvider } from '../../engine/pulumi/changes';
+import { splitUrn } from '../../run/urn';
 import { Blocked } from '../../run/exit';
 import { StackView } from '../../engine/view';
 
@@ -64,8 +66,6 @@ export interface NodeUpdateOptions extends Consents {
   watch?: number;
   /** The node that the run changes next. Its test pods are started during this change. */
   nextNode?: string | undefined;
-  /** Resolves when the update that runs during this change has ended. That update holds the lock of the state. */
-  otherUpdateSucceeds?: Promise<boolean>;
   /**
    * Collects the nodes that were recorded without the engine, by name. Undefined: no update follows for them.
    * `isComplete`: the machine and the state have the very configuration that an update would send.
@@ -73,6 +73,8 @@ export interface NodeUpdateOptions extends Consents {
   awaitingUpdate?: Map<string, { node: PlannedNode; inRun: NodeInRun; isComplete: boolean }>;
   /** URNs that the run's preview deletes. Undefined: it has made no preview. */
   deleted?: readonly string[];
+  /** Those that it creates. */
+  created?: readonly string[];
 }
 
 /** @returns why the run must stop, as a clause that can follow "because". */
@@ -90,6 +92,8 @@ export interface RollOptions extends NodeUpdateOptions, PlanOptions, EarlyOption
   failedReleases?: FailedRelease[];
   /** After it has finished a node that blocked the others, it plans again instead of stopping. Default: `unattended`. */
   plansAgain?: boolean | undefined;
+  /** The rest of the rollout is blocked. This run only brings its nodes back, and does nothing that they do not need. */
+  onlyRestores?: true;
   /** Seconds. Start a node only if it should be finished by then. */
   timeLimit?: number;
   /** Asked before each batch. With a reason, the run begins no further node. */
@@ -169,7 +173,7 @@ export async function applyUpdate(options: NodeUpdateOptions, rollUpdate: RollUp
     permissions,
     confirmedDeletions,
     confirmedLosses,
-    ...(targets && { targets }),
+    ...(targets && { targets, unjudged: notChangedBy(targets, options, state) }),
     ...(signal && { signal }),
     ...(options.beforeUpdate && { beforeUpdate: options.beforeUpdate }),
     run: { ...contextOf(options), ...(targets && { controlPlanes: state.members() }), ...rollUpdate.run },
@@ -184,6 +188,15 @@ export async function applyUpdate(options: NodeUpdateOptions, rollUpdate: RollUp
     update(stack, { ...given, onEvent }, log.reconciled),
   );
   if (!targets) await recordInstalledAddOns(view, log.reconciled);
+}
+
+/**
+ * The resources that an update with these targets leaves as they are. The engine always updates providers. It reports a
+ * violation of the whole stack for the stack's own resource, which the plan's preview has judged with all nodes.
+ */
+function notChangedBy(targets: string[], { created = [] }: NodeUpdateOptions, state: StackState): string[] {
+  const all = new Set([...state.wholeStack().map(({ urn }) => urn), ...created]);
+  return [...all.difference(new Set(targets))].filter((urn) => !isProvider(splitUrn(urn)));
 }
 
 /** Another run may have added a node since the plan. Until that node has joined, it has no step that could refuse. */

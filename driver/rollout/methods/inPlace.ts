@@ -1,3 +1,6 @@
+import { writeTo } from '@prox-ops/operations/clients/talosWrites';
+import { fenced } from '@prox-ops/operations/lease/rolloutLease';
+import { ownMachine } from '@prox-ops/operations/node/ownMachine';
 import { Upgrade } from '@prox-ops/operations/methods/inPlace/inPlace';
 import { KubernetesUpdate } from '@prox-ops/operations/methods/inPlace/kubernetesInPlace';
 import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
@@ -49,11 +52,16 @@ export async function talosUpgrade(options: NodeUpdateOptions, node: PlannedNode
   const method = withRecord(upgrade, options, { planned, node, recorded }, async () => {
     const applied = appliedConfiguration(state, name);
     if (applied === undefined || configuration !== undefined) return undefined;
-    // The last update names the new installer in the configuration. Anything more must reach one node first.
+    // Its configuration must name the new installer. Anything more must reach one node first.
     // The state does not show all of that: a machine that another tool has installed may still generate its host name.
     const talos = clusterPorts(stack).talos(inputs.access.talosconfig);
     const [live, wanted] = await Promise.all([talos.machineConfiguration(inputs.node.address), render()]);
-    return [applied, live].every((before) => riskyChanges(before, wanted).length === 0) ? { release } : undefined;
+    if ([applied, live].some((before) => riskyChanges(before, wanted).length > 0)) return undefined;
+    if (planned.keeps?.includes('machineConfigurationInput')) return { release };
+    await upgrade.steps.withoutLease('upgrade', (step) =>
+      writeTo(ownMachine(step, fenced), 'applyConfiguration', wanted, 'no-reboot'),
+    );
+    return { release, configuration: wanted };
   });
   return withRollback(method, options, node, (run, back) =>
     talosRollback(run, { ...running, joined: back.release }, release, back.withoutApi),

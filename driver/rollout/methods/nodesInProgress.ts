@@ -54,12 +54,14 @@ export async function readNamesInProgress(stack: ReadableStack, lease: RolloutLe
 
 /**
  * Only one node or batch may be out of service, so a rollout begins with what earlier runs have left.
- * @param nodes of this run. @returns them in the order in which they continue. @throws CommandError when none can.
+ * @param nodes of this run. @param hasToWait whether a change needs a template that does not exist yet.
+ * @returns them in the order in which they continue. @throws CommandError when none can.
  */
 export async function resumeNodesInProgress(
   run: NodeUpdateOptions,
   pending: PlannedNode[],
   nodes: PlannedNode[],
+  hasToWait: (change: PlannedNode) => boolean = () => false,
 ): Promise<PlannedNode[]> {
   const lease = await tryReadLease(run.stack);
   const batch = lease?.batch ? namesInProgress(lease) : [];
@@ -67,7 +69,7 @@ export async function resumeNodesInProgress(
   const state = await readState(run.stack);
   const first: PlannedNode[] = [];
   for (const name of namesInProgress(lease, state.halfReplacedNodes()))
-    if (!batch.includes(name)) first.push(...(await resumeNode(run, nodeStage(state, lease, name), nodes)));
+    if (!batch.includes(name)) first.push(...(await resumeNode(run, nodeStage(state, lease, name), nodes, hasToWait)));
   const others = nodes.filter((node) => !first.includes(node));
   return [
     ...first,
@@ -76,7 +78,12 @@ export async function resumeNodesInProgress(
 }
 
 /** Returns a node to service first, unless the run continues its change or must finish it. @returns the changes that must come first. */
-async function resumeNode(run: NodeUpdateOptions, found: NodeStage, nodes: PlannedNode[]): Promise<PlannedNode[]> {
+async function resumeNode(
+  run: NodeUpdateOptions,
+  found: NodeStage,
+  nodes: PlannedNode[],
+  hasToWait: (change: PlannedNode) => boolean,
+): Promise<PlannedNode[]> {
   const { stack, log } = run;
   const { name } = found;
   // A node may be in the list several times. Only its first change of release moves, with the settings before it.
@@ -84,7 +91,8 @@ async function resumeNode(run: NodeUpdateOptions, found: NodeStage, nodes: Plann
   const change = changes.find((one) => !changesSettings(one));
   const method = new Restorable(run, name);
   const untilChange = change ? changes.slice(0, changes.indexOf(change) + 1) : [];
-  const plan = await planResume(run, method, found, change, nodes[0]);
+  const waitsDrained = found.stage === 'leaving' && change?.name === nodes[0]?.name && change && hasToWait(change);
+  const plan = waitsDrained ? 'other change' : await planResume(run, method, found, change, nodes[0]);
   if (plan === 'continue') return untilChange;
   if (decideRecovery(name, { ...(await method.inspect()), cause: 'resume' }).action !== 'restore') return untilChange;
 
@@ -106,7 +114,8 @@ async function resumeNode(run: NodeUpdateOptions, found: NodeStage, nodes: Plann
  * What a run does with a node that it finds out of service. In all cases but the first, the node returns to service first.
  * - continue: it is removed, or its interrupted change is the next one. It would only be drained again.
  * - correct configuration: with the one that it has, the cluster may never be healthy enough to continue.
- * - other change: that comes first, also if the node cannot return, because a new VM may repair it.
+ * - other change: that comes first, also if the node cannot return, because a new VM may repair it. The same holds for its
+ *   interrupted replacement, if that must wait for a template.
  * - start over: its interrupted change comes first, and begins again.
  * - only return: its change comes later, or never.
  */

@@ -6,7 +6,6 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import type { NodePlan } from '../../../config/plan';
 import { recordUpgrade } from '../../engine/repairs/repairs';
-import { waitForStackLock } from '../../engine/pulumi/engine';
 import { schematicFor } from '../../engine/state/schematics';
 import { type PlannedNode, ranBefore } from '../../plan/rollPlan';
 import { CommandError, messageOf } from '../../run/exit';
@@ -25,21 +24,6 @@ export interface ChangeToRecord {
   isChange?: boolean;
 }
 
-/**
- * Waits for the update that runs during the change. If its engine was killed, only its pending operations show the next run
- * which templates it has begun, and a write of the state would drop them.
- */
-async function mayWriteState(
-  { stack, otherUpdateSucceeds }: NodeUpdateOptions,
-  view: StackView,
-  report: (message: string) => void,
-): Promise<boolean> {
-  if ((await otherUpdateSucceeds) !== false) return true;
-  const hasNonePending = async (): Promise<boolean> => (await view.state()).pendingOperations().length === 0;
-  // They may belong to another run that is still at work.
-  return (await hasNonePending()) || waitForStackLock(stack, report).then(hasNonePending);
-}
-
 /** Makes the state describe the machine as it is now. Otherwise the next update would replace its VM. */
 export async function recordInState(
   options: NodeUpdateOptions,
@@ -52,8 +36,6 @@ export async function recordInState(
   const policyPacks = policyPacksFor(options, [node]);
   const view = new StackView(options.stack);
   try {
-    if (!(await mayWriteState(options, view, report)))
-      throw new CommandError('The state was not changed, because an interrupted update has left it unfinished.');
     report(`runs ${what}: recording that in the state`);
     if (newTemplate && !keepsRelease) await recordUpgrade(options.stack, name, planned.templateVmId, { report });
     const schematic = schematicFor(planned, await view.state());
@@ -77,7 +59,8 @@ export async function recordInState(
 
 /*
  * An update takes many seconds, also if it only records what Talos has done. So the driver writes that to the state itself,
- * and one update at the end of the run does what is left for all nodes. If that never comes, the state is still right.
+ * before the node's lease is released. One update at the end of the run applies edits that cannot hurt, like tags, to all nodes.
+ * If that never comes, the state is still right, and agrees with itself.
  */
 
 /** What the machine has after its change. The state keeps the configuration that it has, unless this names one. */
@@ -99,7 +82,6 @@ export function withRecord(
   let isStateEdited = false;
   const editState = async (requireLease: () => Promise<unknown>): Promise<void> => {
     const view = new StackView(stack);
-    if (!(await mayWriteState(options, view, report))) return;
     const machine = await readMachine(view);
     if (!machine) return;
     const description = await newDescription(view, planned, machine.release);

@@ -78,7 +78,7 @@ export class Replacement extends Restorable {
     const { stack, log } = this.options;
     this.hasBegun = true;
     if (this.withoutApi) await this.discard();
-    if (this.node.action === 'roll back') await reconcile({ stack, log });
+    if (this.node.action === 'roll back') await reconcile({ stack, log, neededTemplates: [] });
     if (this.node.action === 'finish' || this.node.action === 'add') {
       const found = await readStage(stack, this.name);
       await this.startOldVm(found);
@@ -166,10 +166,11 @@ export class Replacement extends Restorable {
     // If the first step fails, it has released the lease again.
     const isUntouched = hasBegun && (tracker.untouched || (failed === 'preflight' && done.length === 0));
     // The engine may have been killed, or the VM deleted manually.
-    if (!isUntouched && (tracker.isUnderWay || failed === 'delete VM')) await reconcile({ stack, log });
+    if (!isUntouched && (tracker.isUnderWay || failed === 'delete VM'))
+      await reconcile({ stack, log, neededTemplates: [] });
     // The state names the disk as the next VM would have it. If Proxmox does not answer, the next run corrects that.
     else if ((await readState(stack)).custodyOf(name) === 'promised')
-      await reconcile({ stack, log }).catch(() => undefined);
+      await reconcile({ stack, log, neededTemplates: [] }).catch(() => undefined);
     if (isUntouched) return { machine: 'untouched' };
     const found = await readStage(stack, name);
     if (this.hasNoOldVm() || !found.state.hasVm(name)) return { machine: 'changed', failed };

@@ -18,7 +18,7 @@ import type { PlannedNode } from '../../plan/rollPlan';
 import type { Phase } from '../../run/phases';
 import { type StackFileEdit, filePorts, slotEdits, stackConfig, stackFileOf } from '../../stack/stackFile';
 import { releaseText } from '../../stack/undoRelease';
-import { prepareSlot, wayBackTo, noWayBack } from './wayBack';
+import { prepareTemplate, wayBackTo, noWayBack } from './wayBack';
 import { tryReadLease } from '../common/lease';
 import { Replacement } from './replace';
 import { procedureRun, stepOptions } from '../node/procedureRun';
@@ -148,7 +148,7 @@ export async function rollBack(
   if (needsEntry || write) await edit([...written, ...(needsEntry ? [keptOn(slot)] : [])]);
   if (write) log.progress(`slot ${slot} of the stack file has ${releaseText(write)} again`, name);
   if (needsEntry && needsTemplates)
-    await prepareSlot(options).catch(async (error: unknown) => {
+    await prepareTemplate(options, name).catch(async (error: unknown) => {
       await giveUp();
       throw error;
     });

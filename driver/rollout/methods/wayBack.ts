@@ -20,7 +20,7 @@ import { ConfigError } from '../../../config/problem';
 import { inRun } from '../../../config/run/overrides';
 import type { StackConfig } from '../../../config/schema';
 import { planRoll } from '../../plan/rollPlan';
-import { prepareFor, templatesOf, withPreview } from '../common/prepare';
+import { neededBy, prepareFor, removeBegunTemplates, withPreview } from '../common/prepare';
 import { StackView } from '../../engine/view';
 
 /**
@@ -99,8 +99,12 @@ export function wayBackTo(config: StackConfig, node: string, release: RunningRel
   }
 }
 
-/** Builds the templates of a slot that was just written. @throws CommandError. */
-export async function prepareSlot(options: NodeUpdateOptions): Promise<void> {
-  const plan = await planRoll(new StackView(options.stack), contextOf(options));
-  await prepareFor(withPreview(options, plan), templatesOf(plan), 'rollback');
+/** Builds the template that the node's rollback needs, if that is missing. @throws CommandError. */
+export async function prepareTemplate(options: NodeUpdateOptions, name: string): Promise<void> {
+  const view = new StackView(options.stack);
+  const plan = await planRoll(view, { ...contextOf(options), acceptUsedIds: true });
+  const nodes = plan.nodes.filter((node) => node.name === name);
+  const prepare = neededBy(await view.config(), plan.prepare, nodes);
+  await removeBegunTemplates(options, prepare);
+  await prepareFor(withPreview(options, plan), { prepare, nodes: [] }, 'rollback');
 }

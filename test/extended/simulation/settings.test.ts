@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { Event } from '../../simulation/faults';
 import { SETTINGS, type RollRequest } from '../../simulation/request';
 import { Scenario } from '../../simulation/scenario';
+import { installerOf } from '../../simulation/site';
 import { configurationOf } from '../../simulation/world/settings';
 import type { Defect } from '../../simulation/world/vm';
 
@@ -86,10 +87,8 @@ describe('the table of settings', () => {
     const site = await Scenario.start({ nodes: ['w1'], method: 'drain', keepsDisks: true });
     site.file.edit('searchDomains', 'notKnown');
     const { config, plan } = site.file.read();
-    const text = configurationOf(
-      config,
-      plan.nodes.find(({ name }) => name === 'w1')!,
-    );
+    const node = plan.nodes.find(({ name }) => name === 'w1')!;
+    const text = configurationOf(config, node, installerOf(config, node, site.world));
     Object.assign(site.world.settings.of(site.world.machines.of('w1'))!, { active: text, persisted: text });
     assert.deepEqual(await rollOut(site), ['w1']);
   });

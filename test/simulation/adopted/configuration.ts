@@ -12,7 +12,7 @@ const rendered = new WeakMap<StackConfig, Map<string, string>>();
 
 /**
  * In place of talosctl for an adopted cluster: all patches of the product, so that whatever it adds to a configuration shows.
- * The installer is left out, because the state of the simulation does not record it.
+ * The installer is left out, because the handmade machines of the simulation have none.
  */
 export function renderedWithPatches(config: StackConfig, node: NodePlan): string {
   const known = rendered.get(config) ?? new Map<string, string>();

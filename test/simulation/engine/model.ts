@@ -77,6 +77,8 @@ export interface Goal {
   dependencies?: string[];
   /** It is not deleted before it is replaced. */
   createsFirst?: true;
+  /** Only for the policies. `Provider.check` does the ignoring. */
+  ignoreChanges?: string[];
 }
 
 export type Op = 'same' | 'create' | 'update' | 'replace' | 'create-replacement' | 'delete-replaced' | 'delete';

@@ -19,10 +19,10 @@ import { type Goal, type Provider, UNKNOWN } from './model';
 import { configurationProvider, vmProvider } from './providers';
 
 const planning = product('build/config/plan');
-const { describeMachine, targetOf } = planning;
+const { describeMachine, installerImage, targetOf } = planning;
 const { bootConfiguration } = product('build/config/nodes/bootConfiguration');
 const { nextVm } = product('build/config/machines/vmHardware');
-const { recordedHardware } = product('build/components/nodeVm');
+const { ignoredPaths, recordedHardware } = product('build/components/nodeVm');
 const { withRunChoices } = product('build/config/run/nodeChoices');
 const { inRun } = product('build/config/run/overrides');
 
@@ -89,7 +89,8 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
   const schematic = node.installer ?? ofFactory;
   const made = { talos: release.talos, kubernetes: release.kubernetes, schematic };
   const vm = urn(VM_TYPE, 'vm');
-  const text = (isWhole || world.settings.of(world.machines.of(name))) && world.render(config, node);
+  const installer = installerImage(config, schematic, release.talos, node);
+  const text = (isWhole || world.settings.of(world.machines.of(name))) && world.render(config, node, installer);
   // As the hook of components/lifecycle/settingsGuards.ts.
   const guard = (): Promise<void> =>
     new OneByOne({ clock: ports.clock, report: (line) => world.tell(line) }, ports.deps).beforeConfiguration(
@@ -102,6 +103,7 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
     parent,
     inputs: { ...(isWhole && nextVm(config, node)), ...vmInputs(config, node, made, isWhole) },
     provider: vmProvider(world, process, node, host.replace.includes(vm)),
+    ignoreChanges: ignoredPaths(node),
   };
   const hardware = isWhole && !node.metal && !node.kept && recordedHardware(node, vmGoal.inputs as never);
   const ids = node.metal ? {} : { vm };

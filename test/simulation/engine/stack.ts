@@ -6,6 +6,7 @@ import { portsOf, type Ports, type Site } from '../ports';
 import { previewCreation } from '../proxmox/vmPlugin';
 import { Process } from '../process';
 import { EngineModel, type Goal, type Step } from './model';
+import { violationsOf } from './policies';
 import { describeNodes, TOKEN, VM_TYPE } from './program';
 import { targeted } from './targets';
 import { WholeStack } from './wholeStack';
@@ -18,6 +19,8 @@ type Options = {
   replace?: string[];
   onEvent?: (event: EngineEvent) => void;
   signal?: AbortSignal;
+  /** Only our own pack is known. */
+  policyPackConfigs?: string[];
 };
 
 /** Replaces the Automation API's stack: its engine is the model, and its program the cluster's resources. */
@@ -53,7 +56,8 @@ export class SimulatedStack {
     );
   }
 
-  async preview({ onEvent, replace, target }: Options): Promise<void> {
+  async preview(options: Options): Promise<void> {
+    const { onEvent, replace, target } = options;
     // A preview runs its providers in the driver's process here, but in a new one in the world.
     this.driver.memory = new UpdateMemory();
     await this.driver.awake();
@@ -75,6 +79,24 @@ export class SimulatedStack {
           onEvent?.(eventOf('failed', step, error));
           throw error;
         });
+    this.enforcePolicies(options, this.driver, whole);
+  }
+
+  /** @throws Error for a mandatory violation. The real engine may have begun with other resources by then. */
+  private enforcePolicies(options: Options, process: Process, whole: WholeStack | undefined): void {
+    const { policyPackConfigs: [configuration] = [], target: targets, replace, onEvent } = options;
+    if (configuration === undefined) return;
+    const events = violationsOf({
+      goals: whole?.goals ?? [...this.describe(process, replace).values()].flat(),
+      entries: this.site.backend.entries,
+      targets,
+      isPartial: !whole,
+      stackFile: this.site.file.text,
+      env: this.env,
+      configuration,
+    });
+    for (const event of events) onEvent?.(event);
+    if (events.some(({ policyEvent = {} }) => !('exceptions' in policyEvent))) throw new Error('update failed');
   }
 
   private get env(): Process['env'] {
@@ -114,7 +136,8 @@ export class SimulatedStack {
     return [...chains].flatMap((goals) => model.preview(goals));
   }
 
-  private async update(engine: Process, { target, replace, onEvent, signal }: Options): Promise<void> {
+  private async update(engine: Process, options: Options): Promise<void> {
+    const { target, replace, onEvent, signal } = options;
     const { backend, world } = this.site;
     // A separate process runs the lifecycle steps. It does not end with its engine.
     const provider = new Process(world, engine.host, 'provider', engine);
@@ -145,7 +168,12 @@ export class SimulatedStack {
       const wrong = results.find((result) => result.status === 'rejected');
       if (wrong) throw wrong.reason instanceof Error ? wrong.reason : new Error(String(wrong.reason));
     };
-    await (whole?.update(model, updateNodes) ?? updateNodes()).finally(() => {
+    const updateAll = async (): Promise<void> => {
+      await whole?.compareDisks(model);
+      this.enforcePolicies(options, provider, whole);
+      await (whole?.update(model, updateNodes) ?? updateNodes());
+    };
+    await updateAll().finally(() => {
       provider.kill();
       backend.entries = model.entries;
       backend.pending = model.pending;

@@ -114,11 +114,11 @@ export class WholeStack {
     return all.filter(({ ids }) => !ids).map((goal) => [goal, ...all.filter(({ ids }) => ids?.['vm'] === goal.urn)]);
   }
 
-  private get goals(): Goal[] {
+  get goals(): Goal[] {
     return [...this.shared, ...this.disks, ...this.nodes.flat()];
   }
 
-  /** Call before a preview: the provider of data disks may ask Proxmox, and the VMs get its answer. */
+  /** Call before a preview or an update: the provider of data disks may ask Proxmox, and the VMs get its answer. */
   async compareDisks(model: EngineModel): Promise<void> {
     await this.resources?.compare(this.disks, model.entries);
   }
@@ -137,7 +137,6 @@ export class WholeStack {
 
   /** @param updateNodes runs the chains of the nodes. @throws the error of the engine. */
   async update(model: EngineModel, updateNodes: () => Promise<void>): Promise<void> {
-    await this.compareDisks(model);
     const { targets, goals } = this;
     const before = inOrder(model.entries);
     if (targets) refuseTargets(before, goals, targets);
@@ -157,6 +156,14 @@ export class WholeStack {
   private slowly(goal: Goal): Goal {
     if (!goal.inputs['template']) return goal;
     const create: Provider['create'] = async (...args) => {
+      // A fault can begin with this request.
+      await this.process.ask(
+        'proxmox',
+        'import a template',
+        true,
+        () => undefined,
+        (why) => new Error(why),
+      );
       await this.site.world.buildTemplate();
       await this.process.awake();
       return goal.provider.create(...args);
@@ -206,6 +213,7 @@ export class WholeStack {
         name,
         nodeName: host,
         template: true,
+        tags: ['prox-ops', 'template'],
         description: describeImage(release.talos, schematic),
         disks: [{ interface: 'scsi0', size: 10 }],
       };
@@ -274,7 +282,7 @@ function plain(type: string, name: string, inputs: Goal['inputs'], dependencies:
 function withDependencies(goals: Goal[], node: ClusterPlan['nodes'][number], disks: Goal[]): Goal[] {
   const component = { ...plain(NODE_TYPE, node.name, {}, []), urn: goals[0]!.parent! };
   const schematic = node.inPlace?.release ? [] : [urnOf(SCHEMATIC, 'schematic-standard')];
-  const template = node.kept || node.inPlace ? [] : [urnOf(VM_TYPE, `template-${node.template}`)];
+  const template = node.kept || node.inPlace || node.upgraded ? [] : [urnOf(VM_TYPE, `template-${node.template}`)];
   const chain = goals.map((goal, index): Goal => {
     const own = goal.type === VM_TYPE ? template : goal.urn.endsWith('-gate') ? [urnOf(BOOTSTRAP, 'bootstrap')] : [];
     const before = goals.slice(0, index).findLast(({ type }) => !type.endsWith('DataDiskSize'));

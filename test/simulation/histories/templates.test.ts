@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { nodeInLease } from '../oneNodeFirst';
 import { edited } from './edits';
 import { SimulatedHistory } from './simulatedSite';
 
@@ -34,9 +35,9 @@ describe('the templates of a new release', () => {
     set('releases.a.talos', 'v1.12.8');
   });
 
-  it('are created while the first node is upgraded in place', async () => {
+  it('are created when the first node is back from its upgrade in place', async () => {
     await assertFinishes();
-    assert.deepEqual(order('node.started', 'prepare.finished'), ['node.started', 'prepare.finished']);
+    assert.deepEqual(order('node.finished', 'prepare.started'), ['node.finished', 'prepare.started']);
   });
 
   it('come before the first node that gets a new VM', async () => {
@@ -78,15 +79,19 @@ describe('the templates of a new release', () => {
     assert.deepEqual(order('node.started', 'prepare.finished'), ['prepare.finished', 'node.started']);
   });
 
-  it('may take longer than rollout.lockTimeout, and the upgraded node serves meanwhile', async () => {
-    const { world } = history.site;
-    const cordoned: unknown[] = [];
+  it('may hang while the upgraded node serves and is recorded whole, and the run says that it waits', async () => {
+    const { world, backend } = history.site;
+    const seen = new Set<string>();
     world.buildTemplate = async () => {
       await world.clock.delay(HOUR);
-      cordoned.push(world.api.at('/api/v1/nodes/c1').spec.unschedulable);
+      const { inputs } = backend.entries.find(({ urn }) => urn.endsWith('::c1-config'))!;
+      const texts = [inputs['machineConfigurationInput'], world.settings.of(world.machines.of('c1'))!.persisted];
+      const installers = texts.map((text) => /installer\/\w+:([^"]+)/.exec(String(text))?.[1]);
+      seen.add(JSON.stringify([nodeInLease(world) ?? 'nobody', ...installers]));
     };
     await assertFinishes();
-    assert.deepEqual([...new Set(cordoned.map(Boolean))], [false]);
+    assert.deepEqual([...seen], ['["nobody","v1.12.8","v1.12.8"]']);
+    assert.match(story.join('\n'), /still creating the templates and images, for 2m/);
     assert.doesNotMatch(story.join('\n'), /waiting for the stack|Pulumi has to record/);
   });
 
@@ -111,37 +116,18 @@ describe('the templates of a new release', () => {
     await assertFinishes();
   });
 
-  it('are named as the cause if the first node cannot be recorded without them', async () => {
-    // The other slot has no templates yet, and the engine refuses to update a node without its template.
+  it('are not needed by the update that records the first node, if the driver cannot', async () => {
     set('releases.a.talos', 'v1.12.4');
     await history.run(['release', 'v1.12.8', '--kubernetes', 'v1.34.1']);
-    const { world, backend } = history.site;
+    const { world } = history.site;
     const { buildTemplate } = world;
-    const write = backend.write.bind(backend);
-    world.buildTemplate = async () => {
-      await buildTemplate();
-      backend.write = () => assert.fail('the state cannot be written');
-      throw new Error('no space left on device');
-    };
-    const { begun, output } = await roll(4);
-    assert.deepEqual(begun, ['c1']);
-    assert.match(output, /could not be prepared[^]*no space left[^]*c1 is not finished/);
+    world.buildTemplate = () => Promise.reject(new Error('no space left on device'));
+    world.trouble = ({ request, process }) =>
+      request.includes('apply-config') && !process.engine ? { answer: 'refused' } : {};
+    assert.deepEqual((await roll(2)).begun, ['c1']);
+    assert.match(story.join('\n'), /Pulumi has to record[^]*c1: upgraded[^]*no space left/);
     world.buildTemplate = buildTemplate;
-    backend.write = write;
     await assertFinishes();
-  });
-
-  it('do not hide that the first node is unfinished if they end with an unexpected error', async () => {
-    set('releases.a.talos', 'v1.12.4');
-    await history.run(['release', 'v1.12.8', '--kubernetes', 'v1.34.1']);
-    const { events, backend } = history.site;
-    const push = events.push.bind(events);
-    events.push = (event) => {
-      if (event.type !== 'prepare.started') return push(event);
-      backend.write = () => assert.fail('the state cannot be written');
-      throw new TypeError('the log is broken');
-    };
-    assert.match((await roll(4)).output, /the log is broken[^]*c1 is not finished/);
   });
 
   it('keep their pending operations for the next run if only their engine is killed', async () => {
@@ -163,16 +149,12 @@ describe('the templates of a new release', () => {
   });
 
   for (const phase of [1, 3, 5, 6])
-    it(`are finished by the next run after a kill in phase ${phase} of the first node`, async () => {
-      const { world } = history.site;
-      const { buildTemplate } = world;
-      world.buildTemplate = () => world.clock.delay(HOUR);
+    it(`are created by the next run after a kill in phase ${phase} of the first node`, async () => {
       await roll('killed', phase);
-      world.buildTemplate = buildTemplate;
       await assertFinishes();
     });
 
-  it('are awaited after Ctrl-C, which leaves the first node in service', async () => {
+  it('are not begun after Ctrl-C, which leaves the first node in service', async () => {
     const { site } = history;
     const run = site.roll('laptop', { nodes: ['c1', 'c2'] });
     site.onEvent = (event, process) => {

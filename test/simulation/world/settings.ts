@@ -7,14 +7,24 @@ import { SPARE_SERVER } from './outside';
 import type { Vm } from './vm';
 
 /** The parts of a machine configuration that the simulation changes. `machine.env` needs a reboot. */
-export function configurationOf({ talos, cluster: { timeServers, nameservers } }: StackConfig, node: NodePlan): string {
+export function configurationOf(
+  { talos, cluster: { timeServers, nameservers } }: StackConfig,
+  node: NodePlan,
+  installer: string,
+): string {
   const { role, release, labels: nodeLabels } = node;
   const image = `ghcr.io/siderolabs/kubelet:${node.kubelet ?? release.kubernetes}`;
   const servers = {
     ...(timeServers.includes(SPARE_SERVER) && { time: { servers: timeServers } }),
     ...(nameservers.includes(SPARE_SERVER) && { network: { nameservers } }),
   };
-  const own = { type: role, kubelet: { image, extraArgs: talos.kubelet.extraArgs }, nodeLabels, ...servers };
+  const own = {
+    type: role,
+    kubelet: { image, extraArgs: talos.kubelet.extraArgs },
+    nodeLabels,
+    install: { image: installer },
+    ...servers,
+  };
   const patches = [...talos.patches.cluster, ...node.patches].map((patch) => patch['machine'] as object);
   const version = node.inPlace?.controlPlane ?? release.kubernetes;
   const server = role === 'controlplane' ? { apiServer: { image: `registry.k8s.io/kube-apiserver:${version}` } } : {};
@@ -32,9 +42,16 @@ function merged(base: object, patch: object): object {
   return { ...base, ...(Object.fromEntries(entries) as object) };
 }
 
+/** Only the next installation reads it. */
+function withoutInstaller(configuration: string): string {
+  return configuration.replace(/(?<="install":\{"image":")[^"]*/, '');
+}
+
 /** All nodes may get labels at once. A machine does not notice that its generated host name becomes a fixed one. */
 function withoutLabels(configuration: string): string {
-  return configuration.replace(/"nodeLabels":\{.*?\}/, '').replace(/\{.*"kind":"HostnameConfig".*\}/, '');
+  return withoutInstaller(configuration)
+    .replace(/"nodeLabels":\{.*?\}/, '')
+    .replace(/\{.*"kind":"HostnameConfig".*\}/, '');
 }
 
 interface MachineSettings {
@@ -66,7 +83,7 @@ export class Settings {
   }
 
   add(vm: Vm, configuration: string, memory: number): void {
-    const first = `${configuration} ${memory}`;
+    const first = `${withoutInstaller(configuration)} ${memory}`;
     this.all.set(vm, {
       active: configuration,
       persisted: configuration,
@@ -85,7 +102,7 @@ export class Settings {
   /** Machines that run other settings than at first, or will after their next boot. */
   changed(): Vm[] {
     const hasChanged = ({ isNew, persisted, configuredMemory, first }: MachineSettings) =>
-      isNew || `${persisted} ${configuredMemory}` !== first;
+      isNew || `${withoutInstaller(persisted)} ${configuredMemory}` !== first;
     return [...this.all].filter(([, settings]) => hasChanged(settings)).map(([vm]) => vm);
   }
 
@@ -154,7 +171,7 @@ export class Settings {
   /** @returns whether the machine has got new settings, or its first ones again. */
   private noteDefect(vm: Vm): boolean {
     const settings = this.all.get(vm)!;
-    const isNew = `${settings.active} ${settings.memory}` !== settings.first;
+    const isNew = `${withoutInstaller(settings.active)} ${settings.memory}` !== settings.first;
     if (isNew === settings.isNew) return false;
     settings.isNew = isNew;
     if (isNew) this.machines.spoil(vm);

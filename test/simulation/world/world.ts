@@ -42,7 +42,7 @@ export class World implements Surroundings {
   story: string[] | undefined;
   /** Proxmox shows the options of the VMs, and all machines have a configuration. Only histories need that. */
   showsOptions = false;
-  /** The download and the import of a template, which an upgrade in place does not wait for. */
+  /** The download and the import of a template. */
   buildTemplate = (): Promise<void> => this.clock.delay(60_000);
   /** The machine configuration that prox-ops gives a node. */
   render = configurationOf;

@@ -19,6 +19,7 @@ import type { StackConfig } from '../schema';
 import { isDescribed, routeOf } from './aroundRenderer';
 import { withNewValues, withZeros } from './lostValues';
 import { withoutConflicts } from './newSections';
+import { withoutStandIns, withStandIns } from './standIns';
 
 const isAround =
   (talos: string) =>
@@ -27,7 +28,7 @@ const isAround =
 
 /** The patches that the Talos provider and talosctl can render. `withNewParts` adds the rest to their result. */
 export function renderablePatches(patches: object[], talos: string): string[] {
-  return withoutNewParts(patches as Mapping[], isAround(talos))
+  return withoutNewParts(withStandIns(patches).patches, isAround(talos))
     .filter((patch) => Object.keys(patch).length > 0)
     .map(patchText);
 }
@@ -36,7 +37,8 @@ export function renderablePatches(patches: object[], talos: string): string[] {
  * Completes a rendered configuration with what the renderer does not know, and with the values that it has omitted. An older
  * release gets only what has an older form, so a rollback works. If nothing is missing, the text stays as it is.
  */
-export function withNewParts(rendered: string, patches: object[], config: StackConfig, node: NodePlan): string {
+export function withNewParts(output: string, patches: object[], config: StackConfig, node: NodePlan): string {
+  const rendered = withoutStandIns(output, patches);
   const { talos } = node.release;
   const [own, wanted, given] = [patches as Mapping[], mergedDocuments(patches), documentsOf(rendered)];
   const completed = given.map((document) => {

@@ -1,3 +1,4 @@
+import { exactTexts } from '@prox-ops/operations/runtime/exactTexts';
 import { stringify } from 'yaml';
 import { driversToSetUp, hasGpuDrivers, hasNvidia } from './conditions';
 import { isPrivateExtension } from './images';
@@ -26,13 +27,14 @@ export function schematicText(config: Talos, variant: Variant): string {
     .sort();
   // Not sorted: of two kernel arguments for the same setting, the later one wins.
   const extraKernelArgs = config.talos.kernelArgs[variant] ?? [];
-  return stringify({
+  const schematic = {
     customization: {
       ...(extraKernelArgs.length > 0 && { extraKernelArgs }),
       systemExtensions: { officialExtensions },
       ...Object.fromEntries(sortedEntries(config.talos.customization?.[variant])),
     },
-  });
+  };
+  return stringify(schematic, { customTags: exactTexts });
 }
 
 /** Who gives the machine its cards. Undefined if it can have none. */

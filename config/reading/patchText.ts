@@ -1,3 +1,4 @@
+import { exactTexts } from '@prox-ops/operations/runtime/exactTexts';
 import { hasKnownType } from '@prox-ops/operations/talosForm/newParts';
 import { Document, isPair, Scalar, visit, type ScalarTag } from 'yaml';
 import { plainValue } from './plainScalar';
@@ -30,7 +31,7 @@ const AS_TYPED: ScalarTag = {
  * is text. Such a setting gets no quotes, because stored configurations and digests have none.
  */
 export function patchText(patch: object): string {
-  const document = new Document(patch, { customTags: (tags) => [AS_TYPED, ...tags] });
+  const document = new Document(patch, { customTags: (tags) => [AS_TYPED, ...exactTexts(tags)] });
   const { kind } = mapping(patch);
   visit(document, {
     Scalar: (_, node, parents) => {

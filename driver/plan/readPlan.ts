@@ -88,6 +88,7 @@ export async function readPlan(
     nodes: withDeletedVms(nodes, deletions, known.state),
     refused,
     pending,
+    ...(options.nodes && { chosen: options.nodes }),
     manualChanges,
     deletions,
     ...(gone.length > 0 && { goneNodes: gone }),

@@ -103,6 +103,8 @@ export interface RollPlan {
   nodes: PlannedNode[];
   /** All nodes that differ, also those that this run leaves out. Known when the methods are. */
   pending?: PlannedNode[];
+  /** The nodes that the owner has named with --nodes. */
+  chosen?: string[];
   /** Templates, images and other shared resources that must exist before the first replacement. */
   prepare: ResourceChange[];
   /** Changes that replace no node, and clean-up. One update applies them when no node is left to replace. */

@@ -12,6 +12,7 @@ import {
   type YAMLSeq,
 } from 'yaml';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { escapedText } from '@prox-ops/operations/runtime/exactTexts';
 import { plainValue } from '../../config/reading/plainScalar';
 import { wordAmong } from '../../config/reading/typed';
 import { isMapping, mapping, valueAt, withValueAt } from '../../config/reading/values';
@@ -251,7 +252,7 @@ function inline(value: unknown): string {
     const entries = Object.entries(value).map(([key, inner]) => `${inline(key)}: ${inline(inner)}`);
     return entries.length === 0 ? '{}' : `{ ${entries.join(', ')} }`;
   }
+  if (typeof value !== 'string') return JSON.stringify(value);
   // `local-lvm` needs no quotes. `a, b` would be two entries, `a:` a key, and `true` no text.
-  const isPlain = typeof value === 'string' && /^\w[\w./+=:-]*(?<!:)$/.test(value) && plainValue(value) === value;
-  return isPlain ? value : JSON.stringify(value);
+  return /^\w[\w./+=:-]*(?<!:)$/.test(value) && plainValue(value) === value ? value : escapedText(value);
 }

@@ -10,7 +10,7 @@ import { provideTalosctl } from '../../engine/access/talosctl';
 import { NoState } from '../../engine/state/unreadableState';
 import { previewRollbacks } from '../../features/backup/rollbacks';
 import { clusterSecrets, render } from '../../plan/machines/render';
-import { yamlDocument, HIDDEN, withoutSecrets } from '../../plan/machines/shown';
+import { yamlText, HIDDEN, withoutSecrets } from '../../plan/machines/shown';
 import { CommandError } from '../../run/exit';
 import { nestedTexts } from '../../stack/references';
 import { newSecrets } from '../../stack/renderMachine';
@@ -45,9 +45,7 @@ export async function configRenderCommand(name: string, options: CommonOptions):
   const bundle = await (state.isBuilt() ? clusterSecrets(stack, config, state) : newSecrets());
   const documents = await shownConfiguration({ config, state, bundle, plaintexts }, name);
   const text =
-    options.json === true
-      ? `${JSON.stringify(documents, null, 2)}\n`
-      : documents.map((document) => yamlDocument(document).toString({ lineWidth: 0 })).join('---\n');
+    options.json === true ? `${JSON.stringify(documents, null, 2)}\n` : documents.map(yamlText).join('---\n');
   process.stdout.write(text);
 }
 

@@ -1,3 +1,4 @@
+import { exactTexts } from '@prox-ops/operations/runtime/exactTexts';
 import { stringify } from 'yaml';
 import { triggerManifests } from '../../../config/automation/triggerObjects';
 import { planCluster } from '../../../config/plan';
@@ -6,7 +7,7 @@ import { readStackFile } from '../../stack/stackFile';
 import { projectFrom, type CommonOptions } from './options';
 
 /** Kubernetes reads YAML 1.1, where an unquoted `no` is false. Not every GitOps tool resolves aliases. */
-const YAML = { lineWidth: 0, version: '1.1', aliasDuplicateObjects: false } as const;
+const YAML = { lineWidth: 0, version: '1.1', aliasDuplicateObjects: false, customTags: exactTexts } as const;
 
 /**
  * `prox-ops templates`: prints the desired machines as Kubernetes manifests, and for a management cluster the trigger that

@@ -10,7 +10,7 @@ import { roomForSettings } from '../../../config/rules/size';
 import { findSecrets } from '../../../config/values/secrets';
 import type { Plaintexts } from '../../engine/access/stackSecrets';
 import { mappingsInList } from '@prox-ops/operations/talosForm/mainDocument';
-import { yamlDocument } from '../../plan/machines/shown';
+import { yamlText } from '../../plan/machines/shown';
 
 /** Bytes that stay free for the owner's later edits. The CRDs of the Gateway API alone would not fit into a stack file. */
 const SPARE = 32 * 1024;
@@ -54,7 +54,7 @@ export function withoutLargeManifests(raw: Mapping, allPlaintexts: Plaintexts): 
       withSecret.push(name);
       continue;
     }
-    const text = yamlDocument({ cluster: { inlineManifests: [{ name, contents }] } }).toString({ lineWidth: 0 });
+    const text = yamlText({ cluster: { inlineManifests: [{ name, contents }] } });
     const path = patchFilePath(name, text);
     patchFiles.set(path, text);
     pathsByPlaceholder.set(placeholder, path);

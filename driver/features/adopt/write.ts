@@ -2,7 +2,6 @@ import { existsSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { replaceFile, restoringFiles } from '@prox-ops/operations/runtime/files/replaceFile';
 import { named } from '@prox-ops/operations/runtime/words';
-import { stringify } from 'yaml';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { mapping, type Mapping, valueAt } from '../../../config/reading/values';
 import { yamlValue } from '../../../config/reading/yaml';
@@ -16,6 +15,7 @@ import { withGuards } from '../../engine/repairs/restored';
 import { savedAccess } from '../../engine/access/savedAccess';
 import { withSecretsProvider } from '../../engine/project/secretsProvider';
 import { exportState } from '../../engine/state/stateChange';
+import { yamlText } from '../../plan/machines/shown';
 import { CommandError } from '../../run/exit';
 import { PROJECT_FILES } from '../../stack/programFiles';
 import type { Adoption } from './adopt';
@@ -135,7 +135,7 @@ async function encryption({ stackFile, directory }: Project): Promise<string> {
   await passphraseDecrypter(String(settings['encryptionsalt']), process.env, directory).catch(() => {
     delete settings['encryptionsalt'];
   });
-  return Object.keys(settings).length === 0 ? '' : stringify(settings, { lineWidth: 0 });
+  return Object.keys(settings).length === 0 ? '' : yamlText(settings);
 }
 
 /** The sections that an adoption reads from the cluster. If it leaves one out, the cluster has nothing for it. */
@@ -164,7 +164,7 @@ export function withKeptSettings(
   if (kept.length === 0) return { text, keys: [] };
   // Both values give a node the same configuration.
   const hasCilium = valueAt(earlier, CNI) === 'cilium' && valueAt(adopted, CNI) === 'none';
-  const lines = stringify(Object.fromEntries(kept), { lineWidth: 0 }).replace(/^(?=.)/gm, '  ');
+  const lines = yamlText(Object.fromEntries(kept)).replace(/^(?=.)/gm, '  ');
   return {
     text: `${hasCilium ? withValue(text, CNI, 'cilium') : text}  # Kept from the earlier stack file.\n${lines}`,
     keys: kept.map(([key]) => key.replace(/^prox-ops:/, '')),

@@ -6,7 +6,6 @@ import { firstAnswer } from '@prox-ops/operations/clients/session';
 import { withPulumi } from '@prox-ops/operations/runtime/findings/remedy';
 import { keepSnapshot } from '@prox-ops/operations/etcd/snapshot';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { stringify } from 'yaml';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { Unreadable } from '../../../config/reading/textFile';
 import { counted, ended, named } from '@prox-ops/operations/runtime/words';
@@ -18,6 +17,7 @@ import { decryptedConfig } from '../../engine/access/stackSecrets';
 import type { StackState } from '../../engine/state/state';
 import type { Deployment } from '../../engine/state/deployment';
 import { waitingFor } from '../../run/activity';
+import { yamlText } from '../../plan/machines/shown';
 import { Blocked, messageOf } from '../../run/exit';
 import { keepSnapshotsOutOfGit } from '../../run/outOfGit';
 import { bytesText } from '../../run/format';
@@ -186,7 +186,7 @@ function exactPassphrase({ directory }: Project): Promise<string | undefined> {
 /** Empty if the cluster has no objects of Flux. */
 async function fluxText(stack: Stack): Promise<string> {
   const objects = await exportFlux(await connectKubernetes(stack, await stackConfig(stack)));
-  return objects.map((object) => `---\n${stringify(object)}`).join('');
+  return objects.map((object) => `---\n${yamlText(object)}`).join('');
 }
 
 /** One healthy member is enough: the rollout that repairs another one needs a backup, too. */

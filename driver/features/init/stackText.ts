@@ -1,7 +1,6 @@
 import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
 import type { GitOpsTool } from '@prox-ops/operations/addOns/firstGitOps';
 import type { IdRules } from '@prox-ops/operations/clients/proxmox/ids';
-import { stringify } from 'yaml';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { freeRegion } from '../../../config/nodes/topology';
 import { newestContract } from '../../../config/releases/contract';
@@ -10,6 +9,7 @@ import { Blocked } from '../../run/exit';
 import { addressRange } from './addresses';
 import { CONTROL_PLANE_MEMORY, type Placement } from './placement';
 import type { NodeNetwork } from './facts';
+import { oneLine } from '../../plan/machines/shown';
 import type { Storages } from './storages';
 
 const TRIM = `
@@ -48,7 +48,7 @@ export function newStackText(stack: NewStack): string {
 # ${packagePath('docs/config-changes.md')} says what each change does to running nodes.
 config:
   prox-ops:cluster:
-    name: ${scalar(name)}
+    name: ${oneLine(name)}
     # The address of the Kubernetes API, which moves between the control planes.
     vip: ${vip}
     subnet: ${network.subnet}
@@ -69,7 +69,7 @@ ${hosts.map(hostText).join('\n')}
     backupDataDisks: true
     imageStorage: ${images}
     # Kubernetes gets this region, and each node's host as its zone, so that it can keep copies on different hosts.
-    region: ${scalar(
+    region: ${oneLine(
       freeRegion(
         name,
         hosts.map((host) => host.name),
@@ -115,15 +115,10 @@ function gitopsText(gitops: NewStack['gitops']): string {
   return `  # The first build installs the applications in this folder. After that this belongs to you: ${packagePath('docs/gitops.md')}.
   prox-ops:gitops:
     tool: ${gitops.tool}
-    repository: ${scalar(gitops.repository)}
+    repository: ${oneLine(gitops.repository)}
     branch: main
-    path: ${scalar(gitops.path)}
+    path: ${oneLine(gitops.path)}
 `;
-}
-
-/** Quotes what YAML would not read as this text, like a host with the name 1e3. */
-function scalar(text: string): string {
-  return stringify(text, { lineWidth: 0, blockQuote: false }).trimEnd();
 }
 
 function countOf({ controlPlanes, workers }: Placement): number {
@@ -139,7 +134,7 @@ function certificateText(pem: string | undefined): string {
 function hostText({ name, memory, cores, bridges, storages, pci }: Storages['hosts'][number]): string {
   const devices = pci.length === 0 ? '' : `, pci: [${pci.join(', ')}]`;
   const names = storages.map((one) => one.name).join(', ');
-  return `      - { name: ${scalar(name)}, memory: ${memory}, cores: ${cores}, bridges: [${bridges.join(', ')}], storages: [${names}]${devices} }`;
+  return `      - { name: ${oneLine(name)}, memory: ${memory}, cores: ${cores}, bridges: [${bridges.join(', ')}], storages: [${names}]${devices} }`;
 }
 
 function nodeLines({ name, placement }: NewStack, firstId: number, addresses: string[]): string[] {
@@ -147,7 +142,7 @@ function nodeLines({ name, placement }: NewStack, firstId: number, addresses: st
     hosts.map((host, index) => ({ name: `${name}-${short}-${index + 1}`, role, host }));
   return [...named(placement.controlPlanes, 'controlplane', 'ctrl'), ...named(placement.workers, 'worker', 'work')].map(
     ({ name: node, role, host }, index) =>
-      `    ${node}: { role: ${role}, vmId: ${firstId + index}, host: ${scalar(host)}, address: ${addresses[index]} }`,
+      `    ${node}: { role: ${role}, vmId: ${firstId + index}, host: ${oneLine(host)}, address: ${addresses[index]} }`,
   );
 }
 

@@ -1,3 +1,4 @@
+import { exactTexts } from '@prox-ops/operations/runtime/exactTexts';
 import { Document, visit } from 'yaml';
 import { plainValue } from '../../../config/reading/plainScalar';
 import { isMapping } from '../../../config/reading/values';
@@ -35,7 +36,7 @@ export function withoutSecrets(value: unknown, path: string[]): unknown {
 
 /** YAML that Pulumi reads as the same value, also between brackets. */
 export function yamlDocument(value: unknown): Document {
-  const document = new Document(value, { compat: 'yaml-1.1', aliasDuplicateObjects: false });
+  const document = new Document(value, { compat: 'yaml-1.1', aliasDuplicateObjects: false, customTags: exactTexts });
   visit(document, {
     Scalar: (_, node) => {
       if (typeof node.value !== 'string' || node.value.includes('\n')) return;
@@ -45,7 +46,14 @@ export function yamlDocument(value: unknown): Document {
   return document;
 }
 
+/** The same as the text of a file. */
+export function yamlText(value: unknown): string {
+  return yamlDocument(value).toString({ lineWidth: 0 });
+}
+
 /** YAML that can be pasted into the stack file. */
 export function oneLine(value: unknown): string {
-  return yamlDocument(value).toString({ collectionStyle: 'flow', lineWidth: 0 }).trim();
+  const document = yamlDocument(value);
+  visit(document, { Scalar: (_, node) => void (String(node.value).includes('\n') && (node.type = 'QUOTE_DOUBLE')) });
+  return document.toString({ collectionStyle: 'flow', lineWidth: 0, doubleQuotedAsJSON: true }).trim();
 }

@@ -26,6 +26,7 @@ import {
 } from './vmNeeds';
 import { apiRestart } from './apiRestart';
 import { bootMediumFindings } from './bootMedium';
+import { alteredTextFindings } from './alteredTexts';
 import { deletionFindings } from '../deletions';
 import { endpointFindings } from './endpoint';
 import { etcdPathFindings } from './etcdPath';
@@ -135,6 +136,12 @@ export const RULES: DriverRule[] = [
     passedBy: ['rollback'],
     find: ({ snapshot, config, nodes }) =>
       'etcd' in snapshot && 'value' in snapshot.etcd ? etcdPathFindings(snapshot.etcd.value, config, nodes) : [],
+  },
+  {
+    concerns: isDrained,
+    commands: ['roll'],
+    passedBy: ['unfinished node'],
+    find: ({ nodes, plan }) => alteredTextFindings(nodes, plan),
   },
   { concerns: waitsForCluster, passedBy: [], find: ({ request, config }) => endpointFindings(request.changes, config) },
   {

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Document, parseAllDocuments, Scalar, visit } from 'yaml';
+import { exactTexts } from '../runtime/exactTexts.js';
 import { isMapping, valueAt, type Mapping } from '../runtime/values.js';
 import { describePart, newParts, withoutNewParts } from './newParts.js';
 import { inOlderForm } from './olderForm.js';
@@ -47,7 +48,7 @@ export function rewritten(configuration: string, change: (documents: Mapping[]) 
 
 /** Without its quotes, Talos would read a text like `2026-03-04` or `1_000` as a date or a number. */
 function withQuotesOf(original: string, values: Mapping): string {
-  const document = new Document(values, { aliasDuplicateObjects: false });
+  const document = new Document(values, { aliasDuplicateObjects: false, customTags: exactTexts });
   visit(document, {
     Scalar: (_, node) => {
       const { value } = node;

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
-import { forOlderTalos } from '@prox-ops/operations/talosForm/documents';
+import { documentsOf, forOlderTalos } from '@prox-ops/operations/talosForm/documents';
+import * as fc from 'fast-check';
+import { valueAt } from '../../../config/reading/values';
 import { validate } from '../../../config/validate';
 import { refusedPatches } from '../../../driver/stack/talosCheck';
 import { ensureTools } from '../../../tools/index.js';
+import { awkwardText, FROM_HELM } from '../../support/awkwardTexts';
 import { MachineConfigs } from '../../support/machine-config';
 import { twoHosts } from '../../support/two-hosts';
 
@@ -30,6 +33,23 @@ describe('a patch on its way to Talos', () => {
     ];
     for (const text of [plain, withNewParts, forOlderTalos(withNewParts)])
       for (const quoted of ['"2026-03-04"', '"1_000"', '"0b11"', '"2_0"']) assert.ok(text.includes(quoted), quoted);
+  });
+
+  it('keeps every text through the reader and the writer of talosctl', async () => {
+    const indented = ['\n  a: 1\n', '  a\nb\n', '\ta\nb\n'];
+    const texts = [FROM_HELM, ...indented, ...(await fc.sample(awkwardText, { seed: 149, numRuns: 250 }))];
+    const files = texts.map((content, index) => ({ content, permissions: 420, path: `/var/${index}`, op: 'create' }));
+    const annotations = Object.fromEntries(texts.map((text, index) => [`text-${index}`, text]));
+    const spec = { containers: [{ name: 'a', args: texts }] };
+    const pods = [{ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'a', annotations }, spec }];
+    for (const more of [[], [TRIM]]) {
+      // Such a patch is too large for a stack file, and would be in its own file.
+      const config = stack(...more);
+      config.talos.patches.cluster.push({ machine: { files, pods } });
+      const [main] = documentsOf(await machines.of(config, 'work-1'));
+      assert.deepEqual(valueAt(main, ['machine', 'files']), files);
+      assert.deepEqual(valueAt(main, ['machine', 'pods']), pods);
+    }
   });
 
   it('reaches only the control planes with a document that a worker would refuse', async () => {

@@ -1,5 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
+import { mapValues } from 'es-toolkit/object/mapValues';
 import { parseAllDocuments, type Document } from 'yaml';
+import { exactTexts } from '../../runtime/exactTexts.js';
 import { isMapping, mapping, valueAt } from '../../runtime/values.js';
 import { documentsOf } from '../../talosForm/documents.js';
 import { nameOf } from '../../talosForm/newParts.js';
@@ -15,6 +17,8 @@ export interface SettingChange extends Pick<SettingRow, 'effect' | 'because' | '
   staged?: string[];
   /** If prox-ops refuses the change: what to do instead. */
   instead?: string;
+  /** Only the white space in texts of several lines differs. */
+  onlySpacing?: true;
 }
 
 /** A field that differs, with its path in the table: `machine.sysctls`, or a document's kind and then its keys. */
@@ -57,8 +61,20 @@ function lookUp({ path, isEmptyDocument }: DifferingField, values: ChangedValues
   const row: SettingRow =
     rows.find(({ when }) => when?.holds(values) ?? true) ?? TABLE[staged ? 'bootTasks' : 'unknown'];
   const { effect, because, staticPods, instead } = row;
-  const more = { ...(staged && { staged: path }), ...(instead && { instead: instead(values) }) };
+  const onlySpacing = !isEmptyDocument && isDeepStrictEqual(withoutSpacing(before), withoutSpacing(after));
+  const more = {
+    ...(staged && { staged: path }),
+    ...(instead && { instead: instead(values) }),
+    ...(onlySpacing && { onlySpacing }),
+  };
   return { name: document || path.join('.'), effect, because, ...(staticPods && { staticPods }), ...more };
+}
+
+/** Earlier releases of prox-ops have also turned a line with one space into a backslash. */
+function withoutSpacing(value: unknown): unknown {
+  if (typeof value === 'string') return value.includes('\n') ? value.replaceAll(/^\\$|\s/gm, '') : value;
+  if (Array.isArray(value)) return value.map(withoutSpacing);
+  return isMapping(value) ? mapValues(value, withoutSpacing) : value;
 }
 
 /** What a cluster or a disk keeps from its first day. */
@@ -123,7 +139,7 @@ export function withoutBootChanges(before: string, after: string): string {
   if (stagedPaths.length === 0) return after;
   // The encryption may move to or from a document. A mix would have it twice, or not at all.
   if (stagedPaths.some(([, key]) => key === 'systemDiskEncryption')) return before;
-  const documents = parseAllDocuments(after);
+  const documents = parseAllDocuments(after, { customTags: exactTexts });
   const [old, next] = [mainOf(parseAllDocuments(before)), mainOf(documents)];
   for (const path of stagedPaths) {
     if (old?.hasIn(path)) next?.setIn(path, old.getIn(path, true));

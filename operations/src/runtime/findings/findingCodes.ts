@@ -166,6 +166,7 @@ export const BLOCKER_CODES = {
   'system-disk-detached': 'The system disk was detached from a VM.',
   'talos-minor-skipped': 'A node would skip a minor release of Talos.',
   'talos-unsupported': 'prox-ops does not support this release of Talos.',
+  'text-altered': 'A node would restart only for white space that an earlier release of prox-ops has altered.',
   'template-changed': 'A template was changed or removed in Proxmox.',
   'template-id-in-use': 'The id of a new template belongs to another guest.',
   'template-locked': 'A template has a lock in Proxmox.',

@@ -11,6 +11,7 @@ import { adopt, Refusal } from '../../features/adopt/adopt';
 import { draftFile, draftText, editedDraft, removeDraft, writeDraft } from '../../features/adopt/draft';
 import { finishAdoption, finishedText, hasHolds, pendingDeviations } from '../../migrations/finishAdoption';
 import { asText } from '../../features/adopt/liveCluster';
+import { omniInTalosconfig } from '../../features/adopt/omni';
 import { adoptionText, allDifferences } from '../../features/adopt/view';
 import { refuseExistingStack, valuesIn, writeAdoption } from '../../features/adopt/write';
 import { withStackFileLock } from '../../stack/stackFileLock';
@@ -166,6 +167,8 @@ function dialogFor({ yes, json }: AdoptCommandOptions): Dialog {
 function talosAccess(options: AdoptCommandOptions): { talosconfig: string; controlPlane: string } {
   const file = options.talosconfig ?? process.env.TALOSCONFIG ?? join(homedir(), '.talos', 'config');
   const config = existsSync(file) ? mapping(savedYaml(file, 'a talosconfig').values) : {};
+  const omni = omniInTalosconfig(config);
+  if (omni !== undefined) throw new Blocked(omni);
   const controlPlane = asText(valueAt(config, ['contexts', String(config['context']), 'endpoints', 0]));
   if (controlPlane !== undefined) {
     keepOutOfGit(file);

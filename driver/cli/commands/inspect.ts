@@ -31,7 +31,8 @@ export async function inspectCommand(options: InspectOptions): Promise<ExitCode>
   const kubernetes = realClients.kubernetes(kubeconfig.text, RETRY_FOR);
   const talos = realClients.talos(talosconfig.text);
   const apiServers = apiServersOf(kubernetes, talos, () => Promise.resolve(kubeconfig.text));
-  const found = secrets.clean(await inspectCluster({ kubernetes, talos, apiServers }, target, realClock));
+  const clients = { kubernetes, talos, apiServers };
+  const found = secrets.clean(await inspectCluster(clients, target, realClock, JSON.parse(talosconfig.text)));
   const json = {
     version: JSON_VERSION,
     context,

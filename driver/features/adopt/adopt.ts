@@ -17,6 +17,7 @@ import { withoutLargeManifests, type PatchFiles } from './largeManifests';
 import { readLiveNodes, type LiveNode } from './liveCluster';
 import { readLinstor } from './liveLinstor';
 import { obstaclesOf } from './obstacles';
+import { omniOnNodes } from './omni';
 import { pairNodes, type Pair } from './pairing';
 import { findPciMappings } from './pciAddresses';
 import { Scratch } from './scratch';
@@ -128,6 +129,9 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
   const kubernetes = realClients.kubernetes(kubeconfig);
   options.report('reading Kubernetes and Talos');
   const nodes = await readLiveNodes(kubernetes, talos);
+  const omni = omniOnNodes(nodes);
+  // No draft can correct that.
+  if (omni !== undefined) throw new Blocked(omni);
   if (options.metal !== true) options.report(`reading Proxmox at ${endpoint}`);
   const client = realClients.proxmox(endpoint, proxmoxToken);
   const proxmox = options.metal === true ? NO_HOSTS : await readDetails(client, await readInventory(client));
@@ -139,7 +143,8 @@ async function readLive(options: AdoptOptions, findings: Findings): Promise<Live
   for (const pair of pairs) await checkSystemDisk(talos, pair, findings);
   findings.problems.push(...obstaclesOf(nodes));
   const secrets = await readSecrets(options.secrets, nodes, talos, findings);
-  const composed = composeStackFile(pairs, proxmox, { endpoint, certificate, imageFactory, linstor }, findings);
+  const given = { endpoint, certificate, imageFactory, linstor, draft: options.draft };
+  const composed = composeStackFile(pairs, proxmox, given, findings);
   const draft = options.draft ?? composed.raw;
   // A problem of the cluster would come again as one of its stack file.
   if (findings.problems.length === 0) findings.problems.push(...draftProblems(draft, pairs));

@@ -29,6 +29,7 @@ import {
 import type { Findings } from './findings';
 import { nestedValue, asText } from './liveCluster';
 import type { Pair } from './pairing';
+import { noteWithheld, withoutPlainSecrets } from './plainSecrets';
 import { withoutEmptyValues, mostCommon } from './properties';
 import { templateName } from '../../../config/plan';
 import { BUILT_IN_VARIANTS } from '../../../config/nodes/variants';
@@ -49,6 +50,8 @@ export interface ComposeOptions {
   /** URL of the image factory, if it is not the public one. */
   imageFactory: string | undefined;
   linstor: LiveLinstor | undefined;
+  /** The sections of a draft that the owner has edited. */
+  draft?: Mapping | undefined;
 }
 
 export interface ComposedStackFile {
@@ -105,7 +108,9 @@ export function composeStackFile(
     addons: { driverAccess: false, nvidiaRuntimeClass: false },
   });
   // Drops the keys without a value.
-  return { raw: JSON.parse(JSON.stringify(raw)) as ComposedStackFile['raw'] };
+  const plain = withoutPlainSecrets(JSON.parse(JSON.stringify(raw)) as Mapping);
+  noteWithheld(plain.withheld, options.draft, findings);
+  return { raw: plain.raw as ComposedStackFile['raw'] };
 }
 
 type RawRelease = Omit<Release, 'images'> & { images: Mapping | undefined };

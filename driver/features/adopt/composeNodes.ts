@@ -2,11 +2,14 @@ import { isDeepStrictEqual } from 'node:util';
 import { busOf, keyOf, slotAt } from '@prox-ops/operations/clients/diskSlots';
 import { argumentsFor } from '@prox-ops/operations/vmOptions/vmOptions';
 import { mapValues } from 'es-toolkit/object/mapValues';
+import { omitBy } from 'es-toolkit/object/omitBy';
 import type { DataDiskPlan } from '../../../config/nodes/placement';
 import { reservedTags } from '../../../config/plan';
 import { mapping, type Mapping } from '../../../config/reading/values';
 import type { Variant } from '../../../config/schema';
 import { mainDocument, mappingsInList } from '@prox-ops/operations/talosForm/mainDocument';
+import { isLiteral } from '../../../config/values/secretNames';
+import { isSecret } from '../../../config/values/secrets';
 import { furtherNics, ipv6In, liveNics, cloudInitServers } from './composeNetwork';
 import { nestedValue, asText } from './liveCluster';
 import type { Pair } from './pairing';
@@ -89,10 +92,12 @@ export function composeNode(
   const { node, vm, options } = pair;
   const machine = nestedValue(mainDocument(pair.documents), 'machine');
   const ownTags = reservedTags({ cluster: { name: clusterName } }, { role: node.role, variant });
-  const textsAt = (key: string): Mapping => mapValues(mapping(nestedValue(machine, key)), String);
+  const textsAt = (key: string): Record<string, string> => mapValues(mapping(nestedValue(machine, key)), String);
+  // A label with a secret stays in a patch, where it is encrypted.
+  const labels = omitBy(textsAt('nodeLabels'), (text, name) => isLiteral(text) && isSecret([name], text));
   const common = {
     variant: variant === 'standard' ? undefined : variant,
-    labels: unusualValues(textsAt('nodeLabels'), node.role === 'controlplane' ? { [OWN_LABEL]: '' } : {}),
+    labels: unusualValues(labels, node.role === 'controlplane' ? { [OWN_LABEL]: '' } : {}),
     // prox-ops writes these in one way for each role. The other one stays in a patch.
     taints: node.role === 'worker' ? registeredTaints(machine) : textsAt('nodeTaints'),
     release,

@@ -6,12 +6,14 @@ import { optionFamily } from '@prox-ops/operations/vmOptions/optionTable';
 import { mapping, withValueAt, type Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { validate, inspectConfig } from '../../../config/validate';
+import { isSecret } from '../../../config/values/secrets';
 import { SET_BY_UPDATE } from '../../engine/vms/describedVm';
 import { differenceOf } from '../../plan/machines/configuration';
 import { rewrittenKinds } from '../../plan/machines/newForm';
 import { type Plaintexts, withPlaintexts } from '../../engine/access/stackSecrets';
 import type { MachineDifference } from '../../plan/rollPlan';
 import { settingChanges } from '@prox-ops/operations/talosForm/valueChanges';
+import { HIDDEN } from '../../plan/machines/shown';
 import { compareVm, argumentsToKeep } from '../../plan/machines/vm';
 import { nextConfiguration, withPatches } from './composePatches';
 import { plannedPairs, type Pair } from './pairing';
@@ -56,7 +58,8 @@ export async function describeMachines(
     for (const one of pair.metal ? [] : compareVm(config, plan, pair.options)) {
       // The pair already has the mapping of a PCI address, so the device would seem to be lost.
       const mapped = one.part === 'host' ? pair.options[one.option]?.['mapping'] : undefined;
-      differences.push({ ...one, ...(mapped !== undefined && { next: `the mapping ${mapped}` }), node, of: 'vm' });
+      const shown = hasSecret(one) ? { ...one, live: HIDDEN, toKeep: undefined } : one;
+      differences.push({ ...shown, ...(mapped !== undefined && { next: `the mapping ${mapped}` }), node, of: 'vm' });
     }
     const next = await nextConfiguration(config, pair.node, secrets);
     disturbed.push(...whyDisturbed(pair, next));
@@ -65,6 +68,11 @@ export async function describeMachines(
       differences.push({ ...differenceOf(node, change, [...plaintexts.values()]), node, of: 'configuration' });
   }
   return { raw, plaintexts, config, differences, disturbed, rewritten: [...rewritten] };
+}
+
+/** The key `vm` cannot be encrypted, so such a setting, like a text of SMBIOS, stays unmanaged. */
+function hasSecret({ live = '' }: VmDifference): boolean {
+  return isSecret([], live);
 }
 
 /** The first edit sends the whole rendering, so that must bring nothing along that the machine cannot take while it serves. */
@@ -126,7 +134,9 @@ function withMoreArguments(raw: Mapping, pairs: Pair[]): Mapping {
   const wanted = plannedPairs(config, pairs).map(([{ node, options }, plan]) => {
     return [
       node,
-      compareVm(config, plan, options).flatMap((one) => argumentsToKeep(asArgument(one), options)),
+      compareVm(config, plan, options).flatMap((one) =>
+        hasSecret(one) ? [] : argumentsToKeep(asArgument(one), options),
+      ),
     ] as const;
   });
   const settings = [

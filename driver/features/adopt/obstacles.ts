@@ -4,12 +4,16 @@ import { isGoodForQuorum } from '../../../config/nodes/conditions';
 import { isSupportedKubernetes } from '../../../config/releases/versions';
 import { dnsLabel } from '../../../config/shapes/scalars';
 import type { LiveNode } from './liveCluster';
+import { omniOnNodes, type OmniEvidence } from './omni';
 import { mostCommon } from './properties';
 
-type Node = Pick<LiveNode, 'name' | 'role' | 'ready' | 'talos' | 'kubernetes'>;
+type Node = Pick<LiveNode, 'name' | 'role' | 'ready' | 'talos' | 'kubernetes'> & OmniEvidence;
 
-/** What the owner must change in the cluster before an adoption. The Kubernetes API shows all of it, also to `inspect`. */
+/** What the owner must change in the cluster before an adoption. `inspect` sees all of it, too. */
 export function obstaclesOf(nodes: Node[]): string[] {
+  const omni = omniOnNodes(nodes);
+  // The other repairs would be in vain.
+  if (omni !== undefined) return [omni];
   const controlPlanes = nodes.filter(({ role }) => role === 'controlplane').length;
   const byRelease = Map.groupBy(nodes, ({ talos }) => talos);
   const obstacles = [

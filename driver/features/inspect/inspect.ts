@@ -10,8 +10,17 @@ import { person } from '@prox-ops/operations/runtime/findings/ways';
 import semver from 'semver';
 import { isSupportedKubernetes } from '../../../config/releases/versions';
 import { obstaclesOf } from '../adopt/obstacles';
+import { omniInTalosconfig } from '../adopt/omni';
 import { inspectHosts, hostGaps } from './hosts';
-import { controlPlanesOf, readLiveCluster, type Clients, type Gap, type InspectedNode, type LiveCluster } from './read';
+import {
+  controlPlanesOf,
+  readLiveCluster,
+  withOmniEvidence,
+  type Clients,
+  type Gap,
+  type InspectedNode,
+  type LiveCluster,
+} from './read';
 import type { CustodyKind } from '@prox-ops/operations/runtime/contract/diskTerms';
 
 /** The releases to upgrade to. Without them, the path between releases is not checked. */
@@ -35,15 +44,23 @@ export interface Inspection extends Costs {
   target: TargetReleases;
   inPlace: Outlook;
   replacement: Outlook;
-  /** Why `adopt` would refuse the cluster, as far as the Kubernetes API shows it. */
+  /** Why `adopt` would refuse the cluster, as far as Kubernetes and Talos show it. */
   adoptionProblems: string[];
   notChecked: Gap[];
 }
 
 const { blocker } = findingsAbout('version');
 
-/** The preflight of `plan` for every node of a cluster, once in place and once as a replacement. Stores nothing. */
-export async function inspectCluster(clients: Clients, target: TargetReleases, clock: Clock): Promise<Inspection> {
+/**
+ * The preflight of `plan` for every node of a cluster, once in place and once as a replacement. Stores nothing.
+ * @param talosconfig the values of the one that `clients` use.
+ */
+export async function inspectCluster(
+  clients: Clients,
+  target: TargetReleases,
+  clock: Clock,
+  talosconfig?: unknown,
+): Promise<Inspection> {
   const live = await readLiveCluster(clients, clock);
   const { nodes, snapshot, state } = live;
   const [inPlace, replacement] = [requestOf(live, target, true), requestOf(live, target, false)];
@@ -66,6 +83,7 @@ export async function inspectCluster(clients: Clients, target: TargetReleases, c
       storage,
     };
   };
+  const omni = omniInTalosconfig(talosconfig);
   const { outages, emptyDirs } = costsOf(state, inPlace);
   return {
     nodes,
@@ -74,7 +92,7 @@ export async function inspectCluster(clients: Clients, target: TargetReleases, c
     replacement: outlook(replacement),
     emptyDirs,
     outages: [...apiOutage(nodes), ...outages],
-    adoptionProblems: obstaclesOf(nodes),
+    adoptionProblems: omni === undefined ? obstaclesOf(await withOmniEvidence(clients.talos, live)) : [omni],
     notChecked,
   };
 }

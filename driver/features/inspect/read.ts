@@ -4,21 +4,28 @@ import {
   type Kubernetes,
   type Query,
 } from '@prox-ops/operations/clients/kubernetes';
+import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { holds, talosAddress, type Node, type KubeObject } from '@prox-ops/operations/clients/kubernetesObjects';
 import { LinstorClient } from '@prox-ops/operations/clients/linstor/client';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { linstorTransport, type Session } from '@prox-ops/operations/clients/session';
+import { TalosError } from '@prox-ops/operations/clients/talos';
+import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
 import { isBroken } from '@prox-ops/operations/cluster/nodes';
 import { readCluster } from '@prox-ops/operations/preflight/findProblems';
 import type { KubernetesState, ClusterSnapshot } from '@prox-ops/operations/preflight/snapshot';
 import type { Clock, ClusterAccess, Settings } from '@prox-ops/operations/runtime/contract/contract';
 import { DEFAULT_SETTINGS } from '@prox-ops/operations/runtime/contract/settings';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { parseApiPath } from '@prox-ops/operations/clients/apiPath';
 import type { ApiPath } from '@prox-ops/operations/clients/permissions';
 import { pinnedToolImage } from '../../../tools/pins';
+import { readImage } from '../../plan/machines/image';
 import { CommandError } from '../../run/exit';
 import { Findings } from '../adopt/findings';
 import { CONTROLLER, readLinstor } from '../adopt/liveLinstor';
+import type { OmniEvidence } from '../adopt/omni';
 import { mostCommon } from '../adopt/properties';
 import { newRound } from '@prox-ops/operations/cluster/check';
 
@@ -107,6 +114,24 @@ export async function readLiveCluster(clients: Clients, clock: Clock): Promise<L
   const state = snapshot.kubernetes.value;
   const linstorController = linstor && { linstorController: { namespace, selector: CONTROLLER } };
   return { nodes, snapshot, state, settings, ...linstorController, kubernetes, refused, gaps };
+}
+
+/** What Talos does not show to these credentials is left out. `adopt` reads it as an administrator. */
+export function withOmniEvidence(
+  talos: Clients['talos'],
+  { nodes, snapshot }: LiveCluster,
+): Promise<(InspectedNode & OmniEvidence)[]> {
+  const unread = onError([TalosError, UnexpectedOutput], () => undefined);
+  return fewAtOnce(nodes, async (node) => {
+    // A machine that has not answered would only cost more timeouts.
+    const disks = snapshot.disks?.[node.name];
+    if (!disks || disks.isUnread) return node;
+    const configuration = await talos.machineConfiguration(node.address).catch(unread);
+    const { kernelArgs = [] } = (await readImage(talos, node.address).catch(unread)) ?? {};
+    const addresses = (await talos.specs(node.address, 'addresses').catch(unread)) ?? [];
+    const links = addresses.map(({ linkName }) => ({ name: String(linkName) }));
+    return { ...node, documents: documentsOf(configuration ?? ''), kernelArgs, links };
+  });
 }
 
 export function controlPlanesOf(nodes: InspectedNode[]): string[] {

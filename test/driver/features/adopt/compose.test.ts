@@ -127,6 +127,31 @@ describe('adopt: the stack file for an existing cluster', () => {
     assert.equal(config.addons.driverAccess, false);
   });
 
+  it('has no secret of an image, and takes a harmless argument from the draft', () => {
+    const cluster = live();
+    const doubtful = ['talos.config=https://example.org/?mac=1', 'talos.config.inline=KLUvZq7pw'];
+    const secret = 'talos.environment=https_proxy=http://me:Zq7pw@proxy';
+    const customization = { meta: [{ key: 16, value: 'Zq7pw' }] };
+    for (const one of cluster.nodes) Object.assign(one, { kernelArgs: ['quiet', ...doubtful, secret], customization });
+    const { result, findings } = composed(cluster);
+    assert.deepEqual(validate(result.raw).talos.kernelArgs.standard, ['quiet']);
+    assert.doesNotMatch([stackDocument(result.raw), ...findings.problems].join(), /Zq7pw/);
+    const ofStandard = ({ problems }: Findings) =>
+      problems.flatMap((one) => /\.standard\S*: (\S+)/.exec(one)?.[1] ?? []);
+    assert.deepEqual(ofStandard(findings), ['talos.config', 'talos.config.inline', 'talos.environment', 'An']);
+    const [later, draft] = [new Findings(), { talos: { kernelArgs: { standard: [doubtful[0]] } } }];
+    composeStackFile(pairNodes(cluster.nodes, cluster.proxmox, later), cluster.proxmox, { ...OPTIONS, draft }, later);
+    assert.deepEqual(ofStandard(later), ['talos.config.inline', 'talos.environment', 'An']);
+  });
+
+  it('has no login of a URL', () => {
+    const [{ nodes, proxmox }, findings] = [live(), new Findings()];
+    const options = { ...OPTIONS, imageFactory: 'https://me:Zq7pw@factory.example.org' };
+    const { raw } = composeStackFile(pairNodes(nodes, proxmox, findings), proxmox, options, findings);
+    assert.match(findings.problems.join(), /^talos\.imageFactory: Its value may have a secret/);
+    assert.doesNotMatch([stackDocument(raw), ...findings.problems].join(), /Zq7pw/);
+  });
+
   it('has the taints that a kubelet registers with', () => {
     const cluster = live();
     const kubelet = { extraConfig: { registerWithTaints: [{ key: 'gpu', value: 'true', effect: 'NoSchedule' }] } };

@@ -71,6 +71,13 @@ describe('prox-ops inspect', () => {
     assert.match((await inspect()).adoptionProblems.join('\n'), /^.* run v1.9.1, .* from v1.10 .*talosctl first\.$/);
   });
 
+  it('says that a cluster of Omni cannot be adopted, and does not show its token', async () => {
+    const link = 'kind: SideroLinkConfig\napiUrl: https://omni.example.org/?jointoken=Zq7pw91xKd3\n';
+    world.talos.machineConfiguration = () => Promise.resolve(link);
+    assert.match(await text(), /WHAT ADOPT WOULD REFUSE ✗ Omni manages this cluster: .* a SideroLinkConfig/);
+    assert.doesNotMatch(JSON.stringify(await inspect()), /Zq7pw/);
+  });
+
   it('names what adopt would refuse', async () => {
     assert.deepEqual((await inspect()).adoptionProblems, []);
     delete node('c3').metadata.labels['node-role.kubernetes.io/control-plane'];

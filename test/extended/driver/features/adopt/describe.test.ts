@@ -97,10 +97,11 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     }));
     const onVms = nodes.filter(({ metal }) => !metal);
     const vms = onVms.map(({ vmid: vmId, name, host, uuid, options }) => {
-      const created = JSON.stringify({ name, ...options, smbios1: `uuid=${uuid}` }).replaceAll(
-        /(lvm|ceph):\d+/g,
-        `$1:vm-${vmId}-disk-0,size=20G`,
-      );
+      const created = JSON.stringify({
+        name,
+        ...options,
+        smbios1: [`uuid=${uuid}`, options['smbios1'] ?? []].flat().join(),
+      }).replaceAll(/(lvm|ceph):\d+/g, `$1:vm-${vmId}-disk-0,size=20G`);
       return { vmId, name, host, uuid, template: false, config: JSON.parse(created) as Record<string, string> };
     });
     const [proxmox, findings] = [{ hosts: HOSTS, vms, containerIds: [], offline: [] }, new Findings()];
@@ -124,6 +125,20 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     const lost = differences.filter(({ vanishes }) => vanishes).map(({ setting }) => setting);
     return { config, differences, lost, text: stackDocument(complete) };
   }
+
+  it('has no secret of a label or of a VM in plain text', async () => {
+    const withSecrets: typeof dhcpLab = (network) => {
+      const spec = dhcpLab(network);
+      const serial = Buffer.from('https://example.org/?token=Zq7pw91xKd3').toString('base64');
+      Object.assign(spec.nodes[0].options, { smbios1: `base64=1,serial=${serial}`, description: 'password=Zq7pw' });
+      spec.nodes[0].patches.push({ machine: { nodeLabels: { 'example.org/token': 'Zq7pw91xKd3', room: 'cellar' } } });
+      return spec;
+    };
+    const { text, differences, config } = await adopted(withSecrets);
+    assert.doesNotMatch(text + JSON.stringify(differences), /Zq7pw/);
+    assert.match(text, /example\.org\/token: \{ secure[^]*labels: \{ room: cellar \}/);
+    assert.deepEqual(config.nodes['talos-01']?.unmanaged, ['smbios1.serial']);
+  });
 
   it('keeps all of a Terraform lab, also what it has deleted, and no secret in plain text', async () => {
     const { lost, text, config } = await adopted(terraformLab);

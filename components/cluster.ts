@@ -8,7 +8,7 @@ import * as pulumi from '@pulumi/pulumi';
 import { named } from '@prox-ops/operations/runtime/words';
 import { load, loadForUnitTest } from '../config/load';
 import { requestToAdopt } from '../config/migrations/adopted';
-import { readSharing } from '../config/run/copies';
+import { refusalOfCopy } from '../config/run/copies';
 import { withRunChoices } from '../config/run/nodeChoices';
 import { narrowToTargets } from '../config/run/narrowing';
 import { guardDirectUpdate } from '../config/run/state/directUpdate';
@@ -135,9 +135,9 @@ function refuseDirectUpdate(config: StackConfig): void {
   const [organization, project, stack] = [pulumi.getOrganization(), pulumi.getProject(), pulumi.getStack()];
   removeKubeconfigsAfterEngine();
   const refusal =
+    refusalOfCopy(directory, stack) ??
     guardDirectUpdate({ directory, organization, project, stack }) ??
     outdatedSdk(directory) ??
-    readSharing(directory, pulumi.getStack()).refusal ??
     requestToAdopt(config);
   if (refusal !== undefined) throw new pulumi.RunError(refusal);
 }

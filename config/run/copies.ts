@@ -1,45 +1,79 @@
-import { existsSync, readFileSync, realpathSync } from 'node:fs';
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { ID_FILE, OWN_FOLDER, privateFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
-import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { savedAccess } from './savedAccess';
+import { backendFolder } from './state/folder';
 
-/* A copy of a project has the same id, and so the same state. Someone who edits it to get a second cluster would change the first. */
+/*
+ * A copy of a project has the same credentials. Someone who edits it to try something would change the real cluster. So the
+ * private folder names the one folder that owns a stack. Another machine has its own private folder, and so its own owner.
+ */
 
-interface Sharing {
-  /** Another folder has last changed the stack, or none has. */
-  isUnclaimed: boolean;
-  /** The other folder, if it still has the stack. */
-  original?: string;
-  /** Its stack file differs. */
-  refusal?: string;
+export type Ownership =
+  /** This machine has saved no access, or the run does not use it. */
+  | { kind: 'not tracked' }
+  /** Also if no folder owns the stack yet. */
+  | { kind: 'owner' }
+  /** `owner` is undefined if its record is damaged. */
+  | { kind: 'copy'; owner: string | undefined };
+
+/** The path of a folder, and what stays the same when it is renamed or mounted into a container. A copy has neither. */
+export function ownerRecord(directory: string): string {
+  return `${realpathSync(directory)}\n${identityOf(directory)}\n`;
 }
 
-/** Compares this folder with the one that has last changed the stack. */
-export function readSharing(directory: string, stackName: string): Sharing {
-  const { state, lastProject } = savedAccess(directory, stackName);
-  // Copies share only a state that is outside the project. A job on this machine may bring another backend.
-  const isShared = privateFolder(directory) !== join(directory, OWN_FOLDER) && existsSync(state);
-  const { href } = pathToFileURL(state);
-  if (!isShared || (process.env.PULUMI_BACKEND_URL || href) !== href) return { isUnclaimed: false };
-  const last = orUndefined(() => realpathSync(readFileSync(lastProject, 'utf8').replace(/\n$/, '')));
-  if (last === realpathSync(directory)) return { isUnclaimed: false };
-  const file = `Pulumi.${stackName}.yaml`;
-  const sharesState = last !== undefined && orUndefined(() => privateFolder(last)) === privateFolder(directory);
-  const theirs = sharesState ? textOf(join(last, file)) : undefined;
-  if (last === undefined || theirs === undefined) return { isUnclaimed: true };
-  if (theirs === textOf(join(directory, file))) return { isUnclaimed: true, original: last };
-  const refusal = [
-    `Nothing was changed, because ${last} manages the cluster of stack ${stackName}, with another stack file. This folder is a copy, and has the same state.`,
-    `To manage that cluster from here, compare the two files, and run: rm ${shellWord(lastProject)}`,
-    `For another cluster, delete ${ID_FILE} and ${file} in this folder, and run: ${proxOps('init')}`,
+function identityOf(directory: string): string {
+  // A new folder may get the inode of a deleted one.
+  const { ino, birthtimeNs } = statSync(directory, { bigint: true });
+  return `${ino} ${birthtimeNs}`;
+}
+
+/** @param isUnattended the run is that of a timer. */
+export function readOwnership(directory: string, stackName: string, isUnattended = false): Ownership {
+  if (!usesSavedAccess(directory, stackName, isUnattended)) return { kind: 'not tracked' };
+  const file = savedAccess(directory, stackName).owner;
+  if (!existsSync(file)) return { kind: 'owner' };
+  const text = orUndefined(() => readFileSync(file, 'utf8')) ?? '';
+  const [, owner, identity] = /^(\/.*?)(?:\n(\d+ \d+))?\n?$/s.exec(text) ?? [];
+  if (owner === undefined) return { kind: 'copy', owner };
+  const found = orUndefined(() => realpathSync(owner));
+  if (found === realpathSync(directory) || identity === identityOf(directory)) return { kind: 'owner' };
+  // 0.11 has stored only the path, and has let the next folder follow one that is gone.
+  return identity === undefined && found === undefined ? { kind: 'owner' } : { kind: 'copy', owner };
+}
+
+function usesSavedAccess(directory: string, stackName: string, isUnattended: boolean): boolean {
+  const { state, passphrase } = savedAccess(directory, stackName);
+  const { env } = process;
+  if (existsSync(state)) {
+    const chosen = env.PULUMI_BACKEND_URL ? backendFolder(env.PULUMI_BACKEND_URL, directory) : state;
+    // If the state is in the project, a shell that was prepared in the owner's folder names another path.
+    return chosen?.endsWith(join('stacks', stackName, 'state')) === true;
+  }
+  // Timers and workflows have their own checkouts and credentials, and share only the backend.
+  const hasOwnKey = env.PULUMI_CONFIG_PASSPHRASE !== undefined || env.PULUMI_CONFIG_PASSPHRASE_FILE !== passphrase;
+  const isJob = Boolean(env.CI) || (isUnattended && hasOwnKey);
+  return existsSync(dirname(state)) && !isJob;
+}
+
+/** Why this folder must not change the cluster. Undefined if it may. */
+export function refusalOfCopy(
+  directory: string,
+  stackName: string,
+  ownership = readOwnership(directory, stackName),
+): string | undefined {
+  if (ownership.kind !== 'copy') return undefined;
+  const { owner } = ownership;
+  const isInProject = privateFolder(directory) === join(directory, OWN_FOLDER);
+  const why =
+    owner === undefined
+      ? `${savedAccess(directory, stackName).owner} is damaged, which names the folder that owns it`
+      : `it is a copy, and ${owner} owns that cluster${existsSync(owner) ? '' : '. That folder was not found'}`;
+  return [
+    `This folder cannot change the cluster of stack ${stackName}, because ${why}.`,
+    `To manage that cluster only from here: ${proxOps('init --take-over')}`,
+    `For another cluster, delete ${isInProject ? OWN_FOLDER : ID_FILE} and Pulumi.${stackName}.yaml in this folder, and run: ${proxOps('init')}`,
   ].join('\n');
-  return { isUnclaimed: true, original: last, refusal };
-}
-
-function textOf(file: string): string | undefined {
-  return orUndefined(() => readFileSync(file, 'utf8'));
 }

@@ -13,8 +13,8 @@ export interface SavedAccess {
   passphrase: string;
   /** File with the API token of Proxmox. */
   token: string;
-  /** File with the path of the project that has last changed the stack. */
-  lastProject: string;
+  /** File that names the folder which owns the stack. */
+  owner: string;
 }
 
 /** It has a folder for each stack with saved access. */
@@ -29,7 +29,7 @@ export function savedAccess(directory: string, stackName: string): SavedAccess {
     backend: join(folder, 'backend.json'),
     passphrase: join(folder, 'passphrase'),
     token: join(folder, 'proxmox-token'),
-    lastProject: join(folder, 'project'),
+    owner: join(folder, 'project'),
   };
 }
 

@@ -79,6 +79,12 @@ function build(program: Command): void {
     .option('--image-factory <url>', 'image factory, if it is not the public one')
     .option('--use-login', 'keep the state on the backend of pulumi login (default: the private folder)')
     .option('--move-state', 'only move the state, credentials and snapshots from .prox-ops/ to the private folder')
+    .addOption(
+      new Option(
+        '--take-over',
+        'only let this copy of the project change the cluster, instead of the folder that does now',
+      ).conflicts(['moveState', 'projectOnly']),
+    )
     .option('--project-only', 'write only the program and its settings, for a stack file that you have')
     .option('-y, --yes', 'accept every proposal without asking')
     .action(lazyAction(async () => (await import('./commands/init.js')).initCommand));

@@ -20,7 +20,7 @@ import { enginePrograms } from '../../engine/pulumi/programs';
 import { enclosingProject, type Project, projectIn } from '../../engine/project/project';
 import { provideTalosctl } from '../../engine/access/talosctl';
 import { savedAccess, useSavedAccess } from '../../engine/access/savedAccess';
-import { claimStack } from '../../engine/project/copies';
+import { requireOwnership } from '../../engine/project/copies';
 import { askAccess } from '../../features/init/access';
 import type { Dialog } from '../../features/init/dialog';
 import { keychainStep } from '../../features/init/keychain';
@@ -56,7 +56,7 @@ export async function adoptCommand(options: AdoptCommandOptions): Promise<void> 
   const isNamed = Boolean(process.env.PULUMI_BACKEND_URL) || (options.stack ?? '').includes('/');
   const hasBackend = isNew ? isNamed : namedBackend(directory) !== undefined;
   if (!dryRun && hasBackend) requireBackend(directory);
-  if (!dryRun) claimStack(project);
+  if (!dryRun) requireOwnership(project);
   if (options.overwrite !== true && hasHolds(project)) return finishEarlierAdoption(project, options);
   const overwrite = dryRun || options.overwrite === true || (await refuseExistingStack(project));
   const draft = editedDraft(project);

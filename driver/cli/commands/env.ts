@@ -1,5 +1,7 @@
 import { join } from 'node:path';
+import { refusalOfCopy } from '../../../config/run/copies';
 import { root } from '../../../tools/locations';
+import { warn } from '../../../tools/print';
 import { installPlugins } from '../../engine/pulumi/programs';
 import { openStack } from '../../engine/project/project';
 import { SHELL_STACK } from '../../engine/access/savedAccess';
@@ -12,6 +14,8 @@ import { projectFrom, type CommonOptions } from './options';
 export async function envCommand(options: CommonOptions): Promise<void> {
   const before = { ...process.env };
   const project = projectFrom(options);
+  const refusal = refusalOfCopy(project.directory, project.stackName);
+  if (refusal !== undefined) warn(refusal);
   // Also installs the Pulumi CLI and talosctl, and creates the stack, which `init` does not.
   await openStack(project, true);
   await installPlugins(project.directory);

@@ -2,8 +2,8 @@ import { relative } from 'node:path';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { say } from '../../../tools/print';
 import { shownBackend } from '../../engine/project/backend';
-import { claimStack } from '../../engine/project/copies';
-import { findDirectory, openStack, projectIn } from '../../engine/project/project';
+import { requireOwnership, takeOver } from '../../engine/project/copies';
+import { findDirectory, openStack, type Project, projectIn } from '../../engine/project/project';
 import type { Dialog } from '../../features/init/dialog';
 import { programStep, addCiliumValues, projectDirectory, scaffold } from '../../features/init/scaffold';
 import { type Answers, proposeStackFile } from '../../features/init/init';
@@ -24,6 +24,7 @@ export interface InitCommandOptions extends Omit<Answers, 'token'> {
   repositoryToken?: string;
   projectOnly?: boolean;
   moveState?: boolean;
+  takeOver?: boolean;
   useLogin?: boolean;
   yes?: boolean;
 }
@@ -33,6 +34,7 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
   const { cwd, stack, tokenFile, repositoryToken, useLogin = false, yes = false } = options;
   const dialog = { ask: yes ? proposed : answerTo, report: say, interactive: !yes && process.stdin.isTTY };
   if (options.moveState) return moveStateOut(findDirectory(cwd ?? process.cwd()), dialog);
+  if (options.takeOver) return takeOverStack(projectIn(findDirectory(cwd ?? process.cwd()), stack));
   const directory = projectDirectory(cwd ?? process.cwd());
   if (options.projectOnly) return onlyProject(directory);
   const project = projectIn(directory, stack ?? (process.env.PULUMI_STACK || 'home'));
@@ -44,7 +46,7 @@ export async function initCommand(options: InitCommandOptions): Promise<ExitCode
       `${stackFile} already exists.\nTo build its cluster: ${inProject(`up --stack ${stackName}`)}\n` +
         `To describe another cluster: ${inProject('init --stack NAME')}\nTo add a missing Pulumi.yaml: ${inProject('init --project-only')}`,
     );
-  claimStack(project);
+  requireOwnership(project);
   await refuseUsedState(project);
   const place = await choosePlace(directory, dialog);
   const backend = backendFor(project, useLogin || (stack ?? process.env.PULUMI_STACK ?? '').includes('/'));
@@ -74,6 +76,15 @@ async function moveStateOut(directory: string, dialog: Dialog): Promise<ExitCode
     'A backup of the project no longer has the state or the keys of the cluster. Add that folder to your backups, and ' +
       `keep an archive on another machine: ${proxOps('backup FILE')}`,
   );
+  return ExitCode.ok;
+}
+
+function takeOverStack(project: Project): ExitCode {
+  const { directory, stackName } = project;
+  if (!takeOver(project))
+    throw new Blocked(`There is nothing to take over, because this machine has no saved access to stack ${stackName}.`);
+  say(`${directory} now owns the cluster of stack ${stackName}, and its copies cannot change it.`);
+  say(`To see what the files of this folder would change: ${proxOps('plan')}`);
   return ExitCode.ok;
 }
 

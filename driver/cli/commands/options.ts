@@ -1,9 +1,10 @@
 import { extname } from 'node:path';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
+import { mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { CommandError } from '../../run/exit';
-import { claimStack } from '../../engine/project/copies';
+import { requireOwnership } from '../../engine/project/copies';
 import { findProject, openStack, type Project } from '../../engine/project/project';
 import { StackView } from '../../engine/view';
 
@@ -25,12 +26,24 @@ export interface RunOptions extends CommonOptions {
   yes?: boolean;
 }
 
-/** These make the cluster match the stack file, or prepare a shell for that. */
-const APPLIES_STACK_FILE = /^(up|roll|reboot|rollback|rebuild|destroy|orphans|env|ci roll)$/;
+/**
+ * Only the folder that owns the stack may run these. `shutdown`, `start`, `pause` and `unlock` must work from wherever the
+ * emergency finds the owner.
+ */
+const CHANGES_CLUSTER =
+  /^(up|roll|reboot|abort|rollback|rebuild|destroy|catch-up|restore-disk|host \w+|secrets (rotate|accept|import)|ci (roll|stopped))$/;
+/** These only with that option. */
+const CHANGES_WITH: Record<string, string> = { orphans: 'delete', pause: 'clear' };
 
-export function projectFrom(options: CommonOptions): Project {
+export function needsOwnership(command: string, options: object): boolean {
+  const given = mapping(options);
+  return (CHANGES_CLUSTER.test(command) && given['dryRun'] !== true) || given[CHANGES_WITH[command] ?? ''] === true;
+}
+
+export function projectFrom(options: CommonOptions & { unattended?: boolean; onlyInWindows?: boolean }): Project {
   const project = findProject(options.cwd ?? process.cwd(), options.stack);
-  if (APPLIES_STACK_FILE.test(runContext().command?.name ?? '')) claimStack(project);
+  if (needsOwnership(runContext().command?.name ?? '', options))
+    requireOwnership(project, options.unattended === true || options.onlyInWindows === true);
   return project;
 }
 

@@ -1,22 +1,38 @@
-import { realpathSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
-import { readSharing } from '../../../config/run/copies';
+import { ownerRecord, readOwnership, refusalOfCopy } from '../../../config/run/copies';
 import { savedAccess } from '../../../config/run/savedAccess';
-import { warn } from '../../../tools/print';
 import { Blocked } from '../../run/exit';
 import type { Project } from './project';
 
-/** Notes that this folder manages the stack. @throws Blocked if another folder does, with another stack file. */
-export function claimStack({ directory, stackName }: Project): void {
-  const { isUnclaimed, original, refusal } = readSharing(directory, stackName);
+type Place = Pick<Project, 'directory' | 'stackName'>;
+
+/** Call it before a change of the cluster or its state. @throws Blocked if another folder owns the stack. */
+export function requireOwnership({ directory, stackName }: Place, isUnattended = false): void {
+  const refusal = refusalOfCopy(directory, stackName, readOwnership(directory, stackName, isUnattended));
   if (refusal !== undefined) throw new Blocked(refusal);
-  if (original !== undefined)
-    warn(`This folder is a copy of ${original}. It acts on the same cluster, with the same state.`);
-  if (isUnclaimed) noteProject({ directory, stackName });
+  noteOwner({ directory, stackName }, isUnattended);
 }
 
-/** Never throws, because a full disk must not stop a command. */
-export function noteProject({ directory, stackName }: Pick<Project, 'directory' | 'stackName'>): void {
-  orUndefined(() => replaceFile(savedAccess(directory, stackName).lastProject, `${realpathSync(directory)}\n`));
+/** Records the first owner, and the new path of a moved one. Never throws, because a full disk must not stop a command. */
+export function noteOwner({ directory, stackName }: Place, isUnattended = false): void {
+  if (readOwnership(directory, stackName, isUnattended).kind !== 'owner') return;
+  const [file, record] = [savedAccess(directory, stackName).owner, ownerRecord(directory)];
+  if (orUndefined(() => readFileSync(file, 'utf8')) !== record) orUndefined(() => replaceFile(file, record));
+}
+
+/** Makes this folder the owner. @returns false if this machine has no saved access to the stack, and so no owner. */
+export function takeOver({ directory, stackName }: Place): boolean {
+  const file = savedAccess(directory, stackName).owner;
+  if (!existsSync(dirname(file))) return false;
+  replaceFile(file, ownerRecord(directory));
+  return true;
+}
+
+/** Whether the stack's owner is another folder, and that one no longer exists. */
+export function isOwnerGone({ directory, stackName }: Place): boolean {
+  const ownership = readOwnership(directory, stackName);
+  return ownership.kind === 'copy' && ownership.owner !== undefined && !existsSync(ownership.owner);
 }

@@ -7,7 +7,7 @@ import { planCluster } from '../../../config/plan';
 import { savedEtcd, settingsOfSteps } from '../../engine/access/access';
 import type { Deployment } from '../../engine/state/deployment';
 import { provideTalosctl } from '../../engine/access/talosctl';
-import { claimStack } from '../../engine/project/copies';
+import { isOwnerGone, requireOwnership, takeOver } from '../../engine/project/copies';
 import { openStack, type Project } from '../../engine/project/project';
 import { restoreState, withMachines, withoutCluster, withToken } from '../../engine/repairs/restored';
 import { staleFindings } from '../../engine/repairs/staleState';
@@ -66,7 +66,7 @@ export async function restore(
   secrets.addToken(archive.access.proxmoxToken);
   secrets.addDocument(archive.secrets);
   await checkFolder(project, archive);
-  claimStack(project);
+  if (!isOwnerGone(project)) requireOwnership(project);
   const machines = await askMachines(archive);
   const answers = machines !== 'silent';
   const stack = await openProject(project, archive, machines === 'rotated', report, name, place);
@@ -185,7 +185,7 @@ async function openProject(
       isSameCluster &&
       (caFingerprint !== archive.manifest.authority ||
         held.bundle.certs.k8s.crt !== ownCaCertificates(saved).Kubernetes);
-    claimStack(project);
+    takeOver(project);
     for (const note of [...notes, privateFolderText(project.directory)]) report(note);
     const warning = 'Warning: the archive is from before a rotation of the CAs.';
     if (isRotated) report(`${warning} The newer ones in the state are kept.`);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { OWN_FOLDER } from '@prox-ops/operations/runtime/files/privateFolder';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
-import { noteProject } from '../../engine/project/copies';
+import { noteOwner } from '../../engine/project/copies';
 import { lockOwnerState } from '../../engine/locks/owner';
 import { runEvents, runIds } from '../../run/eventLog';
 import { Blocked } from '../../run/exit';
@@ -45,7 +45,7 @@ export async function moveState(directory: string, dialog: Dialog): Promise<void
     renameSync(stacks, join(own, IN_TRANSIT));
   }
   for (const name of [IN_TRANSIT, ...others]) remove(join(own, name));
-  for (const stackName of states) noteProject({ directory, stackName });
+  for (const stackName of states) noteOwner({ directory, stackName });
 }
 
 /** A run holds no lock while it drains or upgrades a node, and would then write to the old place. */

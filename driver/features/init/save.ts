@@ -3,15 +3,15 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
-import { stringify } from 'yaml';
 import { listOf, mapping, valueAt } from '../../../config/reading/values';
 import { yamlValue } from '../../../config/reading/yaml';
 import { namedBackend, projectBackend, requireBackend } from '../../engine/project/backend';
 import { backendText, savedAccess } from '../../engine/access/savedAccess';
 import { readStackText, stackFilesIn } from '../../stack/stackText';
-import { claimStack } from '../../engine/project/copies';
+import { requireOwnership } from '../../engine/project/copies';
 import { type Project, readableStack } from '../../engine/project/project';
 import { stateWithoutCli } from '../../engine/state/directRead';
+import { yamlText } from '../../plan/machines/shown';
 import { Blocked } from '../../run/exit';
 import { keepOwnFolderOutOfGit } from '../../run/outOfGit';
 import { hasKeysInProject, makePrivateFolder } from './privateFolder';
@@ -32,7 +32,7 @@ export function saveStack(
   const settings = existsSync(stackFile) ? mapping(yamlValue(readStackText(stackFile))) : {};
   delete settings['config'];
   // Last, because its existence means that everything else is complete.
-  replaceFile(stackFile, text + (Object.keys(settings).length > 0 ? stringify(settings, { lineWidth: 0 }) : ''));
+  replaceFile(stackFile, text + (Object.keys(settings).length > 0 ? yamlText(settings) : ''));
 }
 
 /** Deleting files of the project does not delete its state. @throws Blocked if a new stack file would get that of another cluster. */
@@ -77,7 +77,7 @@ export function saveAccess(project: Project, proxmoxToken: string, url?: string,
   const { state, backend, passphrase, token } = savedAccess(directory, stackName);
   mkdirSync(url === undefined ? state : dirname(state), { recursive: true, mode: 0o700 });
   keepOwnFolderOutOfGit(directory);
-  claimStack(project);
+  requireOwnership(project);
   if (url !== undefined) replaceFile(backend, backendText(url), { hasSecrets: true });
   if (isLost(passphrase)) replaceFile(passphrase, `${randomBytes(32).toString('base64')}\n`, { hasSecrets: true });
   replaceFile(token, `${proxmoxToken}\n`, { hasSecrets: true });

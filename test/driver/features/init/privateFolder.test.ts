@@ -5,8 +5,6 @@ import { join } from 'node:path';
 import { ID_FILE, privateFolder, snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import { savedAccess } from '../../../../config/run/savedAccess';
 import { requireBackend } from '../../../../driver/engine/project/backend';
-import { readSharing } from '../../../../config/run/copies';
-import { claimStack } from '../../../../driver/engine/project/copies';
 import { locateProject, type Project } from '../../../../driver/engine/project/project';
 import type { Dialog } from '../../../../driver/features/init/dialog';
 import { moveState } from '../../../../driver/features/init/moveState';
@@ -121,36 +119,6 @@ describe('the private folder of a project', () => {
     beforeEach(() => {
       init();
       cpSync(at('home'), at('copy'), { recursive: true });
-    });
-
-    it('refuses the edited copy, until the printed command has run', () => {
-      writeFileSync(projectAt('copy').stackFile, 'config: { other: cluster }\n');
-      assert.throws(
-        () => claimStack(projectAt('copy')),
-        ({ message }: Error) => Boolean(execFileSync('sh', ['-c', /rm .*/.exec(message)![0]])),
-      );
-      claimStack(projectAt('copy'));
-      assert.throws(() => claimStack(projectAt('home')), /copy manages the cluster/);
-    });
-
-    it('gives the program the same refusal, for a direct pulumi up', () => {
-      assert.equal(readSharing(at('copy'), 'home').refusal, undefined);
-      writeFileSync(projectAt('copy').stackFile, 'config: { other: cluster }\n');
-      assert.match(readSharing(at('copy'), 'home').refusal ?? '', /This folder is a copy/);
-      assert.equal(readSharing(at('home'), 'home').refusal, undefined);
-    });
-
-    it('refuses a new stack of the same name in the copy', () => {
-      rmSync(projectAt('copy').stackFile);
-      assert.throws(() => claimStack(projectAt('copy')), /For another cluster, delete prox-ops-id\.json/);
-    });
-
-    it('lets an unchanged copy work, and an edited one if the first folder is gone', () => {
-      claimStack(projectAt('copy'));
-      writeFileSync(projectAt('home').stackFile, 'config: { edited: true }\n');
-      rmSync(at('copy'), { recursive: true });
-      claimStack(projectAt('home'));
-      assert.match(readFileSync(savedAccess(at('home'), 'home').lastProject, 'utf8'), /home\n$/);
     });
 
     it('needs no --stack after the copy has got another stack', () => {

@@ -81,7 +81,13 @@ function withImageAdvice(message: string): string {
   );
 }
 
+/** The engine reports it for each step whose result it could not save. */
+const FULL_DISK = /snapshot[^]*write (.+?)\/\.pulumi\/stacks\/.*: (?:no space left on device|disk quota exceeded)/;
+
 function withAdvice(message: string): string {
+  const full = FULL_DISK.exec(message)?.[1];
+  if (full !== undefined)
+    return `Pulumi could not save the state, because the disk of ${full} is full. The last whole state is kept. Free some space there.`;
   const secrets = PROTECTED_SECRETS.exec(message)?.[1];
   if (secrets !== undefined)
     return (

@@ -37,7 +37,9 @@ export function idFileRemedy(project: string): string {
   const ofProject = namesIn(projects).flatMap((id) => {
     const stacks = join(projects, id, 'stacks');
     const isOurs = (stack: string): boolean =>
-      orUndefined(() => readFileSync(join(stacks, stack, 'project'), 'utf8') === `${realpathSync(project)}\n`) === true;
+      orUndefined(() =>
+        readFileSync(join(stacks, stack, 'project'), 'utf8').startsWith(`${realpathSync(project)}\n`),
+      ) === true;
     const states = namesIn(stacks).filter((stack) => existsSync(join(stacks, stack, 'state')));
     return namesIn(stacks).some(isOurs) ? [JSON.stringify({ id, states })] : [];
   });

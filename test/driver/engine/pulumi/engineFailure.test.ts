@@ -14,6 +14,16 @@ describe('driver: the message of an interrupted update', () => {
     assert.deepEqual(plainFailure(['failed to run policy: context canceled', 'no such image'], ''), ['no such image']);
   });
 
+  it('names the folder of the state if its disk is full', () => {
+    const failed =
+      'post-step event returned an error: failed to save snapshot: An IO error occurred while writing the new snapshot file: ' +
+      'blob (key ".pulumi/stacks/p/s.json") (code=Unknown): write /my state/.pulumi/stacks/p/s.json.18f9.tmp: no space left on device';
+    assert.match(
+      plainFailure([failed], '').join(),
+      /^Pulumi could not save the state, because the disk of \/my state is full/,
+    );
+  });
+
   it('names the image factory, and who could not reach it', () => {
     const said = (message: string): string => plainFailure([message], '').join();
     assert.match(said('failed to create schematic: HTTP 503: down'), /^The Talos.*\(HTTP 503: down\).*this machine/);

@@ -13,7 +13,7 @@ export interface Entry {
   /** Only the order of these times counts. */
   created?: string;
   dependencies?: string[];
-  /** The model keeps a single empty list here. An update stores it and a refresh removes it: see `isRefreshed`. */
+  /** Only the driver stores an empty list here (`withApplied`). An update and a refresh remove it. */
   propertyDependencies?: Record<string, string[]>;
   /** Its replacement exists, and the end of an update deletes this old copy. */
   delete?: true;
@@ -21,7 +21,7 @@ export interface Entry {
 
 /** What an update stores of a resource's inputs. */
 export function registered(inputs: Entry['inputs']): Pick<Entry, 'inputs' | 'propertyDependencies'> {
-  return { inputs, propertyDependencies: { name: [] } };
+  return { inputs, propertyDependencies: {} };
 }
 
 /** A provider failed after it had made the resource. */

@@ -22,14 +22,15 @@ describe('a direct pulumi command, without the shell of env', function () {
   it("removes the plugin's kubeconfig after an update and a refresh, and no file of the user", async () => {
     const TMPDIR = join(folder.path, 'tmp');
     mkdirSync(TMPDIR);
-    writeFileSync(join(TMPDIR, 'kubeconfig1'), 'admin@home');
-    utimesSync(join(TMPDIR, 'kubeconfig1'), 0, 0);
+    writeFileSync(join(TMPDIR, 'kubeconfig11111'), 'admin@home');
+    utimesSync(join(TMPDIR, 'kubeconfig11111'), 0, 0);
     // It loads a step's provider as a state does, and writes the file as the Kubernetes plugin does.
     const __provider = `exports.handler = () => {
       require(${JSON.stringify(require.resolve('@prox-ops/operations'))}).lifecycleProvider('drain');
       const { appendFileSync, writeFileSync } = require('node:fs');
-      writeFileSync('${TMPDIR}/kubeconfig' + process.pid, 'admin@home');
-      writeFileSync('${TMPDIR}/kubeconfig2', 'another user');
+      writeFileSync('${TMPDIR}/kubeconfig9000' + process.pid % 1e6, 'admin@home');
+      writeFileSync('${TMPDIR}/kubeconfig22222', 'another user');
+      writeFileSync('${TMPDIR}/kubeconfig3', 'admin@home');
       appendFileSync('${folder.path}/loaded-' + process.pid, '');
       return { create: async () => ({ id: 'step' }) };
     };`;
@@ -40,8 +41,8 @@ describe('a direct pulumi command, without the shell of env', function () {
       for (const [index, command] of [() => engine.up(program), () => engine.refresh()].entries()) {
         await command();
         assert.ok(readdirSync(folder.path).filter((name) => name.startsWith('loaded-')).length > index);
-        for (let waits = 0; left().length > 2 && waits < 1200; waits++) await sleep(100);
-        assert.deepEqual(left(), ['kubeconfig1', 'kubeconfig2']);
+        for (let waits = 0; left().length > 3 && waits < 1200; waits++) await sleep(100);
+        assert.deepEqual(left(), ['kubeconfig11111', 'kubeconfig22222', 'kubeconfig3']);
       }
     } finally {
       engine.close();

@@ -13,8 +13,8 @@ import { lookAtProcess, startTime } from './processTable.js';
 
 /** The temporary folders of a command and of the shell of `prox-ops env`, which end with the engine. */
 const PRIVATE_FOLDER = /^prox-ops[.-]/;
-/** Go adds a random number of 32 bits to the name. */
-const NAME = /^kubeconfig\d{1,10}$/;
+/** Go adds a random number of 32 bits to the name. A short number is far more likely to be the user's. */
+const NAME = /^kubeconfig\d{5,10}$/;
 /** Milliseconds by which the start time of a process may be wrong. */
 const SLACK = 2_000;
 /** No handler runs after SIGKILL, which is how the engine ends its providers. */

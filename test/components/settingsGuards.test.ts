@@ -7,7 +7,12 @@ import { configuration, Recording } from './support/recording';
 
 describe('the hooks of a running node', () => {
   let recording: Recording;
-  before(async () => (recording = await Recording.of(configuration())));
+  before(async () => {
+    // A program that starts without a run's context takes itself for a direct update, whose hooks also ask the cluster.
+    const restore = savedVariables();
+    Object.assign(process.env, runEnvironment({ isHeldToPlan: true }));
+    recording = await Recording.of(configuration()).finally(restore);
+  });
 
   async function update(resource: string, upTo: Harm, [oldInputs, newInputs]: object[]) {
     const hook = recording.get(`k8s-work-1-${resource}`).opts.hooks?.beforeUpdate?.at(-1) as ResourceHook;

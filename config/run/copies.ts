@@ -39,9 +39,13 @@ export function readOwnership(directory: string, stackName: string, isUnattended
   const [, owner, identity] = /^(\/.*?)(?:\n(\d+ \d+))?\n?$/s.exec(text) ?? [];
   if (owner === undefined) return { kind: 'copy', owner };
   const found = orUndefined(() => realpathSync(owner));
-  if (found === realpathSync(directory) || identity === identityOf(directory)) return { kind: 'owner' };
+  const isAtPath = found === realpathSync(directory);
   // 0.11 has stored only the path, and has let the next folder follow one that is gone.
-  return identity === undefined && found === undefined ? { kind: 'owner' } : { kind: 'copy', owner };
+  if (identity === undefined) return isAtPath || found === undefined ? { kind: 'owner' } : { kind: 'copy', owner };
+  // Some file systems have no lasting time of creation. At the owner's path, the inode is enough.
+  const now = identityOf(directory);
+  const isSame = isAtPath ? identity.split(' ')[0] === now.split(' ')[0] : identity === now;
+  return isSame ? { kind: 'owner' } : { kind: 'copy', owner };
 }
 
 function usesSavedAccess(directory: string, stackName: string, isUnattended: boolean): boolean {
@@ -58,6 +62,13 @@ function usesSavedAccess(directory: string, stackName: string, isUnattended: boo
   return existsSync(dirname(state)) && !isJob;
 }
 
+function whereIs(owner: string, directory: string): string {
+  const renamed = 'If you have renamed it, use it under its new name';
+  if (!existsSync(owner)) return `${owner} owns that cluster. That folder was not found. ${renamed}`;
+  const isHere = realpathSync(owner) === realpathSync(directory);
+  return isHere ? `the folder that had this path before owns that cluster. ${renamed}` : `${owner} owns that cluster`;
+}
+
 /** Why this folder must not change the cluster. Undefined if it may. */
 export function refusalOfCopy(
   directory: string,
@@ -70,7 +81,7 @@ export function refusalOfCopy(
   const why =
     owner === undefined
       ? `${savedAccess(directory, stackName).owner} is damaged, which names the folder that owns it`
-      : `it is a copy, and ${owner} owns that cluster${existsSync(owner) ? '' : '. That folder was not found'}`;
+      : `it is a copy, and ${whereIs(owner, directory)}`;
   return [
     `This folder cannot change the cluster of stack ${stackName}, because ${why}.`,
     `To manage that cluster only from here: ${proxOps('init --take-over')}`,

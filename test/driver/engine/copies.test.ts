@@ -95,13 +95,18 @@ describe('one folder owns a cluster', () => {
     refused('home');
   });
 
-  it('is the same through a link, and in a new clone at its path', () => {
+  it('is the same through a link', () => {
     initAndCopy();
     symlinkSync(at('home'), at('link'));
     run('link');
-    rmSync(at('home'), { recursive: true });
-    cpSync(at('copy'), at('home'), { recursive: true });
-    run('home');
+  });
+
+  it('is not a copy that takes the path of the renamed folder', () => {
+    initAndCopy();
+    renameSync(at('home'), at('renamed'));
+    cpSync(at('renamed'), at('home'), { recursive: true });
+    assert.throws(() => run('home'), { exitCode: 2, message: /the folder that had this path before/ });
+    run('renamed');
   });
 
   it('is the folder that 0.11.0 has noted, or the next one if that is gone', () => {

@@ -255,7 +255,6 @@ export default tseslint.config(
         { fixStyle: 'inline-type-imports', disallowTypeAnnotations: false },
       ],
       '@typescript-eslint/no-floating-promises': 'error',
-      '@typescript-eslint/no-unused-vars': ['error', { ignoreUsingDeclarations: true }],
       // Node and Pulumi print an error with its cause, which has not passed the filter for secrets.
       'preserve-caught-error': 'off',
       '@typescript-eslint/no-misused-promises': [
@@ -318,6 +317,7 @@ export default tseslint.config(
         console: 'readonly',
         __dirname: 'readonly',
         setInterval: 'readonly',
+        clearInterval: 'readonly',
       },
     },
   },

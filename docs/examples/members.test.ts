@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as pulumi from '@pulumi/pulumi';
 
-test('the program stores the host of each worker', async () => {
+void test('the program stores the host of each worker', async () => {
   const created: pulumi.runtime.MockResourceArgs[] = [];
   const mocks: pulumi.runtime.Mocks = {
     newResource: (args) => {

@@ -4,19 +4,17 @@ import { StepError } from '@prox-ops/operations/runtime/errors';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { type ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import { runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';
-import type { NodePlan } from '../../config/plan';
-import type { StackConfig } from '../../config/schema';
 import type { RollOptions } from '../../driver/rollout/common/update';
 import type { FailedRelease } from '../../driver/plan/failedReleases';
 import type { LoggedEvent } from '../../driver/run/events';
 import type { RunLog } from '../../driver/run/runLog';
 import { nodeName } from './adopted/shapes';
-import { type Entry, registered } from './engine/model';
-import { accessOf, describeNodes, VM_TYPE } from './engine/program';
+import { entriesOf, installerOf, withoutRequests } from './builtState';
+import type { Entry } from './engine/model';
+import { accessOf, VM_TYPE } from './engine/program';
 import { schematicIdOf, WholeStack } from './engine/wholeStack';
 import { Backend } from './engine/backend';
 import { SimulatedStack } from './engine/stack';
-import { frozen } from './frozen';
 import { checkTakenBack, unrecordedSettings } from './oneNodeFirst';
 import type { Site } from './ports';
 import { Process } from './process';
@@ -30,7 +28,6 @@ import { World, type VolumeSpec } from './world/world';
 import type { RunSession } from '../../driver/run/session';
 
 const { rollBackOnRequest } = product('build/driver/rollout/commands/requestedRollback');
-const { installerImage } = product('build/config/plan');
 const { OWN_PACK } = product('build/driver/engine/policyPacks/policyPacks');
 const { roll } = product('build/driver/rollout/commands/roll');
 const { reconcile } = product('build/driver/engine/repairs/reconcile');
@@ -430,12 +427,6 @@ export class SimulatedSite implements Site {
   }
 }
 
-/** That of the release which the node runs. */
-export function installerOf(config: StackConfig, node: NodePlan, { machines }: World): string {
-  const { schematic, talos } = machines.of(node.name)!.release;
-  return installerImage(config, node.installer ?? schematic, talos, node);
-}
-
 /** What a command prints as a message. Any other error is a defect. */
 const EXPECTED = [CommandError, StepError, ProxmoxError, KubernetesUnreachable, TalosError];
 
@@ -454,39 +445,4 @@ export interface Options {
 /** No live view has to make room for a prompt. */
 function inSession(options: Options): RunSession {
   return { ...options, aside: (ask) => ask() };
-}
-
-const built = new Map<string, Entry[]>();
-
-/** The state after a build. Of nodes that no run touches, it only has their addresses. */
-function entriesOf(
-  world: World,
-  file: StackFile,
-  { nodes, oneControlPlane, method, metal, alwaysEvacuate, ownInstallers }: RollRequest,
-): Entry[] {
-  const key = `${metal?.join()} ${alwaysEvacuate} ${ownInstallers} ${nodes.join()} ${world.keepsDisks} ${oneControlPlane} ${method === 'host'} ${changesSettings(method)}`;
-  const entries = built.get(key) ?? frozen(buildEntries(world, file, nodes));
-  built.set(key, entries);
-  return entries;
-}
-
-/** It sends no request, and is no process of this world. */
-function withoutRequests(world: World): Process {
-  return new Process({ ...world, processes: new Map() }, 'laptop', 'up');
-}
-
-function buildEntries(world: World, file: StackFile, nodes: string[]): Entry[] {
-  const vmIdOf = (urn: string): string =>
-    String(world.plan.nodes.find(({ name }) => urn.endsWith(`::${name}-vm`))?.vmId);
-  const process = withoutRequests(world);
-  const goals = [...describeNodes({ world, process, env: {}, replace: [] }, file.read().config, {})].flatMap(
-    ([name, own]) =>
-      nodes.includes(name) ? own : own.filter(({ type }) => /NodeIdentity|ConfigurationApply/.test(type)),
-  );
-  return goals.map(({ urn, type, parent, inputs: given, ids = {}, provider }) => {
-    const inputs = provider.check?.(given) ?? given;
-    const all = { ...inputs, ...Object.fromEntries(Object.entries(ids).map(([key, vm]) => [key, vmIdOf(vm)])) };
-    const id = type.endsWith('VmLegacy') ? String(inputs['vmId']) : urn;
-    return { urn, type, id, ...(parent !== undefined && { parent }), ...registered(all), outputs: all };
-  });
 }

@@ -6,7 +6,7 @@ import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import type { StateFolder } from './folder';
 import { restoreLastWhole } from './lastWhole';
 
-/** Milliseconds. A draft that is older belongs to no write that is still going on. */
+/** Milliseconds. A draft that is older belongs to no write that is still in progress. */
 const LONGEST_WRITE = { lock: 2_000, state: 3_600_000 };
 
 /**

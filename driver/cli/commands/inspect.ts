@@ -1,3 +1,4 @@
+import { omit } from 'es-toolkit/object/omit';
 import { apiServersOf } from '@prox-ops/operations/clients/apiServers';
 import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import semver from 'semver';
@@ -45,7 +46,7 @@ export async function inspectCommand(options: InspectOptions): Promise<ExitCode>
 }
 
 function outlookJson(outlook: Outlook): object {
-  const lost = outlook.lost.map(({ next, uid, machine, ...copy }) => ({ ...copy, remedy: next.text }));
+  const lost = outlook.lost.map(({ next, ...copy }) => ({ ...omit(copy, ['uid', 'machine']), remedy: next.text }));
   return { ...outlook, lost, ...publishedFindings([...outlook.blockers, ...outlook.warnings]) };
 }
 

@@ -65,7 +65,7 @@ export function hasAppliedInputs(state: State, node: string): boolean {
   return !isVmUnsure(state, node) && Object.keys(lostInRefresh(state, node)).every((key) => key === 'description');
 }
 
-/** A refresh leaves no trace of its own, but it removes every empty list of dependencies. So such a list rules it out. */
+/** A refresh leaves no mark, but it removes every empty list of dependencies. So such a list rules it out. */
 function mayBeRefreshed(vm: StateResource): boolean {
   return Object.values((vm as StateEntry).propertyDependencies ?? {}).every((urns) => listOf(urns).length > 0);
 }

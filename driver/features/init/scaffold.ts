@@ -18,7 +18,7 @@ runtime:
   options:
 `;
 
-const RUN_BY_NODE = `    # Node runs TypeScript by itself, so Pulumi needs no compiler.
+const RUN_BY_NODE = `    # Node runs TypeScript, so Pulumi needs no compiler.
     typescript: false
 `;
 

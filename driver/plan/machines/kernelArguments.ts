@@ -82,7 +82,7 @@ export async function missingArguments(
   const wanted = wantedArguments(config, sides.wanted);
   if (wanted.length === 0) return [];
   const running = argumentsIn(await talos.readFile(sides.recorded.node.address, COMMAND_LINE));
-  // Talos in a container has no kernel of its own.
+  // Talos in a container uses the kernel of its host.
   const missing = running.length === 0 ? [] : unmet(wanted, running);
   if (missing.length === 0) return [];
   const later = `To apply them with its next upgrade in place, give ${node} ${patchFor(sides)}.`;
@@ -124,7 +124,7 @@ export async function ignoredArguments(
   const ways = [
     `Give ${node.name} ${patchFor(sides)}.`,
     ...orNewVm,
-    `To go on without them: ${howToAccept([subject])}`,
+    `To continue without them: ${howToAccept([subject])}`,
   ];
   const { blocker, warning } = findingsAbout('node');
   return [

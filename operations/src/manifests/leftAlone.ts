@@ -69,7 +69,7 @@ async function stillRunning({ kubernetes }: Sources, cluster: Mapping): Promise<
   });
 }
 
-/** Only the owner's flags count. Whoever has edited the command may have removed one of Talos' on purpose. */
+/** Only the owner's flags count. An edit of the command may have removed one of Talos' on purpose. */
 async function withheldFlags(sources: Sources, address: string, cluster: Mapping): Promise<LeftAlone[]> {
   const { extraArgs, mode, disabled } = mapping(cluster['proxy']);
   const ofProxy = disabled === true ? [] : [...Object.keys(mapping(extraArgs)), ...(mode ? ['proxy-mode'] : [])];

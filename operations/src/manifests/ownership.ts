@@ -17,7 +17,7 @@ export function withoutForeignFields<T extends KubeObject>(wanted: T, live: Kube
     .reduce((rest, { fieldsV1 = {} }) => without(rest, fieldsV1) as T, wanted);
 }
 
-/** Whether Talos has created the object, and nobody else has set one of the fields that `wanted` has. */
+/** Whether Talos has created the object, and no other manager has set one of the fields that `wanted` has. */
 export function isOnlyOfTalos(wanted: KubeObject, live: KubeObject): boolean {
   const isOfTalos = live.metadata.managedFields?.some(({ manager = '' }) => TALOS.test(manager)) === true;
   return isOfTalos && covers(withoutForeignFields(wanted, live), wanted);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { Event } from '../../simulation/faults';
 import { SETTINGS, type RollRequest } from '../../simulation/request';
 import { Scenario } from '../../simulation/scenario';
-import { installerOf } from '../../simulation/site';
+import { installerOf } from '../../simulation/builtState';
 import { configurationOf } from '../../simulation/world/settings';
 import type { Defect } from '../../simulation/world/vm';
 

@@ -37,7 +37,7 @@ describe('lab: the names of NICs', () => {
 });
 
 describe('lab: the kernel command line', () => {
-  it('loses the arguments of the image in an upgrade, unless GRUB is told to use them', () => {
+  it('loses the arguments of the image in an upgrade, unless GRUB is set to use them', () => {
     const image = { schematic: 'intel_iommu=on', version: 'v1.13.0' };
     const has = (boot: Booted) => commandLine({ ...boot, system: afterUpgrade(boot, image) }).includes(image.schematic);
     assert.ok(commandLine(booted(image)).includes(image.schematic));

@@ -39,8 +39,8 @@ type Exceptions = Record<string, { match: { policies: string[]; targets: string[
  */
 export function violationsOf(analysis: Analysis): EngineEvent[] {
   const { targets, isPartial } = analysis;
-  const file = JSON.parse(analysis.configuration) as { policies?: Settings; exceptions?: Exceptions };
-  const { policies: settings = file as Settings, exceptions = {} } = file;
+  const file = JSON.parse(analysis.configuration) as Settings & { policies?: Settings; exceptions?: Exceptions };
+  const { policies: settings = file, exceptions = {} } = file;
   const resources = resourcesOf(analysis);
   const events: EngineEvent[] = [];
   const checks = policiesFor(targets !== undefined || isPartial).flatMap((policy) => {
@@ -117,7 +117,7 @@ function resourcesOf({ goals, entries, targets }: Analysis): PolicyResource[] {
   return [...known.values()];
 }
 
-/** Some simulations have no machine configurations, or no installer in them. Then the one of the VM stands in. */
+/** Some simulations have no machine configurations, or no installer in them. Then the one of the VM is used. */
 function withWholeText(inputs: Entry['inputs'], vm: Entry['inputs'] | undefined): Entry['inputs'] {
   const text = inputs['machineConfigurationInput'];
   if (typeof text === 'string' && text.includes('"install":{"image"')) return inputs;

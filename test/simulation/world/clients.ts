@@ -256,7 +256,7 @@ function specsOf(
 }
 
 function kernelArgumentsOf(schematic = ''): string[] {
-  return schematic.includes('extraKernelArgs') ? (parse(schematic) as Any).customization.extraKernelArgs : [];
+  return schematic.includes('extraKernelArgs') ? parse(schematic).customization.extraKernelArgs : [];
 }
 
 function commandLineOf({ schematics }: World, { release, platform = 'nocloud', ignoresImageArguments }: Vm): string {

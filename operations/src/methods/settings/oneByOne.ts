@@ -58,7 +58,7 @@ export class OneByOne {
     await this.inTurn(node, { configuration, updateVm: () => Promise.resolve() });
   }
 
-  /** Call first in a direct `pulumi up`. @param applied the configuration of the state. @throws Error if it must not go on. */
+  /** Call first in a direct `pulumi up`. @param applied the configuration of the state. @throws Error if it must stop. */
   async beforeDirectUpdate(node: GuardedNode, applied: string, next: NextMachine): Promise<void> {
     await checkDirectUpdate(await this.open(node), applied, next).catch((error: unknown) => {
       throw new Error(withRemedy(error));

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 
 /*
  * The names of `rollout.expendableVolumes`. A claim, a directory or a snapshot can be created again under its old name, and
- * then has other data. So a blocker prints NAME@ID, where the id stands for the object that was seen.
+ * then has other data. So a blocker prints NAME@ID, where the id identifies the object that was seen.
  */
 
 const WITH_ID = /^(.+)@([0-9a-f]{8}|\*)$/s;

@@ -14,7 +14,7 @@ describe('an update of prox-ops, after an earlier release has added an empty lin
     const files = [{ op: 'create', path: '/var/a', permissions: 420, content: 'a\n  \nb\n' }];
     site.text = edited(site.text, [{ key: 'nodes.w2.patches', value: [{ machine: { files } }] }]);
     const { render } = world;
-    world.render = (config, node) => render(config, node).replace(String.raw`a\n  \n`, String.raw`a\n\n  \n`);
+    world.render = (...args) => render(...args).replace(String.raw`a\n  \n`, String.raw`a\n\n  \n`);
     await exits(0, 'roll');
     world.render = render;
 

@@ -132,12 +132,12 @@ export class Cluster extends pulumi.ComponentResource {
 /** The driver checks these itself, and first finishes the nodes of an earlier run. */
 function refuseDirectUpdate(config: StackConfig): void {
   const directory = pulumi.getRootDirectory();
-  const [organization, project, stack] = [pulumi.getOrganization(), pulumi.getProject(), pulumi.getStack()];
+  const [project, stack] = [pulumi.getProject(), pulumi.getStack()];
   removeKubeconfigsAfterEngine();
   const refusal =
-    refusalOfCopy(directory, stack) ??
-    guardDirectUpdate({ directory, organization, project, stack }) ??
     outdatedSdk(directory) ??
+    refusalOfCopy(directory, stack) ??
+    guardDirectUpdate({ directory, organization: pulumi.getOrganization(), project, stack }) ??
     requestToAdopt(config);
   if (refusal !== undefined) throw new pulumi.RunError(refusal);
 }

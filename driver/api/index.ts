@@ -1,5 +1,7 @@
 /** What `import ... from 'prox-ops/driver'` gives. See docs/script.md. */
-import '@prox-ops/operations/runtime/requireNode';
+// An import would stay in the declarations, which the user's compiler reads.
+// eslint-disable-next-line @typescript-eslint/no-require-imports
+require('@prox-ops/operations/runtime/requireNode');
 export { ClusterStack } from './clusterStack';
 export { ProxOpsError } from './error';
 export { ExitCode } from '../run/exitCode';

@@ -119,6 +119,8 @@ export const CHANGE_POLICIES: ChangePolicy[] = [
           return [{ change: vm, unknown: true, message: `${name}: the VM id is not known yet` }];
         const owner = owners.get(vm.after?.vmId);
         if (!owner || owner.urn === vm.urn) return [];
+        // A template has no data, and a run deletes the old one before it creates the new one.
+        if (owner.before?.['template'] === true && vm.after?.['template'] === true && isDeleted(owner)) return [];
         const message =
           `${name}: This node could get the disks and backups of ${owner.node ?? owner.name}, because the VM ` +
           `id ${String(vm.after?.vmId)} belongs to that node. Set nodes.${name}.vmId to an unused id.`;

@@ -119,6 +119,15 @@ describe('driver/policyCheck/changePolicies', () => {
     assert.deepEqual(violationsOf([gone, change(VM, 'w2-vm', 'w2', { ops: ['create'], after: { vmId: 45 } })]), []);
   });
 
+  it('vm-id-not-reused: lets only a template have the id of a deleted template', () => {
+    const template = { vmId: 42, template: true };
+    const gone = change(VM, 'template-a-thor', undefined, { ops: ['delete'], before: template });
+    const renamed = change(VM, 'template-a-tyr', undefined, { ops: ['create'], after: template });
+    assert.deepEqual(violationsOf([gone, renamed]), []);
+    const node = change(VM, 'w2-vm', 'w2', { ops: ['create'], after: { vmId: 42 } });
+    assertOne(violationsOf([gone, node]), /vm-id-not-reused: w2: .* id 42 /);
+  });
+
   it('no-downgrade: refuses an older Talos or Kubernetes without a valid exception', () => {
     const down = vm('w1', 'worker', { ops: replace, from: 'v1.12.4', to: 'v1.11.3' });
     const exceptions = (until: string) => ({

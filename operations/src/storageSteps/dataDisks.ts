@@ -152,10 +152,14 @@ export async function restoreDataDisk(step: Step, { dataDisk, leavesDisk }: Node
   const wasLeavingDisk = !hasDisk && leavesDisk !== undefined && leavesDisk === (await generationOf(step));
   if (!(hasDisk || wasLeavingDisk) || step.node.metal || (await wasNeverOff(step, dataDisk))) return false;
   // Another machine may have the id of a deleted VM: it must not get the disk.
-  if (!(await plannedVm(step)))
+  if (!(await plannedVm(step))) {
+    const { name, vmId } = step.node;
+    const stranger = await step.session.proxmox.vm(vmId);
+    const taken = stranger ? ` VM ${vmId} is now ${stranger.name}, another machine.` : '';
     throw new PreconditionFailed({
-      message: `${step.node.name} cannot get its data disk back, because its VM ${step.node.vmId} no longer exists.`,
+      message: `${name} cannot get its data disk back, because its VM ${vmId} no longer exists.${taken}`,
     });
+  }
   return fenced(step, () => reattachAndStart(step.session.proxmox.writer, userOf(step, step.node)));
 }
 

@@ -186,7 +186,7 @@ async function readSigningKey(
   text: string,
 ): Promise<{ signingKey: webcrypto.CryptoKey; algorithm: AuthorityAlgorithm; pem: string }> {
   const key = parseKey(text);
-  const pem = key.export({ type: 'pkcs8', format: 'pem' }) as string;
+  const pem = key.export({ type: 'pkcs8', format: 'pem' });
   const curve = CURVES[key.asymmetricKeyDetails?.namedCurve ?? ''];
   if (key.asymmetricKeyType !== 'ed25519' && !curve)
     throw new CertificateError(`CA: expected an Ed25519 or ECDSA key, found ${key.asymmetricKeyType ?? '?'}`);

@@ -264,7 +264,7 @@ export async function makePki(network: LabNetwork, virtualAddress: string): Prom
     kubernetesVersion: 'v1.34.1',
     ca: { crt: ca.crt, key: ca.key },
     aggregatorCa: { crt: aggregatorCa.crt, key: aggregatorCa.key },
-    serviceAccountKey: privateKey.export({ type: 'pkcs1', format: 'pem' }) as string,
+    serviceAccountKey: privateKey.export({ type: 'pkcs1', format: 'pem' }),
     podSubnets: ['10.244.0.0/16'],
     serviceSubnets: ['10.96.0.0/12'],
     flannel: true,

@@ -55,7 +55,7 @@ describe('lab certificates', () => {
 
   it('can be issued by a CA with an ECDSA key in SEC1 or PKCS8', async () => {
     const { crt, key } = await createAuthority({ commonName: 'kubernetes', algorithm: 'ecdsa' });
-    const sec1 = createPrivateKey(key).export({ type: 'sec1', format: 'pem' }) as string;
+    const sec1 = createPrivateKey(key).export({ type: 'sec1', format: 'pem' });
     assert.match(sec1, /BEGIN EC PRIVATE KEY/);
     await assertSigns(await loadAuthority(crt, sec1));
     await assertSigns(await loadAuthority(crt, key));
@@ -65,7 +65,7 @@ describe('lab certificates', () => {
     const one = await createAuthority({ commonName: 'one', algorithm: 'ed25519' });
     const two = await createAuthority({ commonName: 'two', algorithm: 'ed25519' });
     const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey;
-    const rsaPem = rsa.export({ type: 'pkcs8', format: 'pem' }) as string;
+    const rsaPem = rsa.export({ type: 'pkcs8', format: 'pem' });
     await assert.rejects(loadAuthority(one.crt, two.key), /does not match the certificate/);
     await assert.rejects(loadAuthority(one.crt, rsaPem), /expected an Ed25519 or ECDSA key, found rsa/);
     await assert.rejects(loadAuthority(one.crt, 'secret'), (error: Error) => {

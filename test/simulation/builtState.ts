@@ -1,6 +1,6 @@
 import type { NodePlan } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
-import { type Entry, registered } from './engine/model';
+import type { Entry } from './engine/model';
 import { describeNodes } from './engine/program';
 import { frozen } from './frozen';
 import { Process } from './process';
@@ -48,6 +48,8 @@ function buildEntries(world: World, file: StackFile, nodes: string[]): Entry[] {
     const inputs = provider.check?.(given) ?? given;
     const all = { ...inputs, ...Object.fromEntries(Object.entries(ids).map(([key, vm]) => [key, vmIdOf(vm)])) };
     const id = type.endsWith('VmLegacy') ? String(inputs['vmId']) : urn;
-    return { urn, type, id, ...(parent !== undefined && { parent }), ...registered(all), outputs: all };
+    // NodeReady has no copy of the VM's inputs here. Only earlier releases wrote such states, with an engine that stored empty lists.
+    const stored = { inputs: all, propertyDependencies: { name: [] } };
+    return { urn, type, id, ...(parent !== undefined && { parent }), ...stored, outputs: all };
   });
 }

@@ -12,8 +12,10 @@ interface Facts {
   /** Another of the values, or the default of the chart. */
   valueOf: (path: string) => unknown;
   machine: PatchedMachine;
-  /** Its configuration decides about the pod network and kube-proxy. */
+  /** Its configuration decides about the pod network and the API server. */
   controlPlane: PatchedMachine;
+  /** Then the service address of the API works before Cilium runs. */
+  hasKubeProxy: boolean;
 }
 
 interface Disagreement {
@@ -43,12 +45,8 @@ const ROWS: Record<string, Row> = {
   k8sServicePort: apiPort,
   'securityContext.capabilities.ciliumAgent': capabilities,
   'securityContext.capabilities.cleanCiliumState': capabilities,
-  kubeProxyReplacement: (value, { controlPlane }) =>
-    !isOn(value) &&
-    isOn(controlPlane.setting('cluster.proxy.disabled')) && {
-      wanted: 'true',
-      risk: 'Node ports may not work without kube-proxy',
-    },
+  kubeProxyReplacement: (value, { hasKubeProxy }) =>
+    !isOn(value) && !hasKubeProxy && { wanted: 'true', risk: 'Node ports may not work without kube-proxy' },
   'cgroup.hostRoot': (value) =>
     value !== '/sys/fs/cgroup' && { wanted: '/sys/fs/cgroup', risk: "Cilium may not find Talos' control groups" },
   'ipam.mode': (value) =>
@@ -70,8 +68,9 @@ export function* ciliumDisagreements(
   const written = (path: string): unknown => valueAt(values, path.split('.')) ?? undefined;
   const valueOf = (path: string): unknown => written(path) ?? CHART_DEFAULTS[path];
   const controlPlane = all.find(({ node }) => node.role === 'controlplane') ?? machine;
+  const hasKubeProxy = !isOn(controlPlane.setting('cluster.proxy.disabled'));
   for (const [path, row] of Object.entries(ROWS)) {
-    const disagreement = row(valueOf(path), { valueOf, machine, controlPlane });
+    const disagreement = row(valueOf(path), { valueOf, machine, controlPlane, hasKubeProxy });
     if (!disagreement) continue;
     const { wanted, risk } = disagreement;
     const found = written(path) === undefined ? undefined : JSON.stringify(written(path));
@@ -108,9 +107,15 @@ function isOn(value: unknown): boolean {
   return String(value) === 'true';
 }
 
-function apiHost(value: unknown, { machine: { config } }: Facts): Disagreement | false {
+function usesServiceAddress({ valueOf, hasKubeProxy }: Facts): boolean {
+  return hasKubeProxy && (valueOf('k8sServiceHost') ?? '') === '';
+}
+
+function apiHost(value: unknown, facts: Facts): Disagreement | false {
+  if (usesServiceAddress(facts)) return false;
   if (typeof value !== 'string' || value === '')
-    return { wanted: 'localhost (KubePrism), because the API has no service address before Cilium runs' };
+    return { wanted: 'localhost (KubePrism), because the API has no service address without kube-proxy' };
+  const { config } = facts.machine;
   const { vip, endpoint } = config.cluster;
   const controlPlanes = Object.values(config.nodes).filter(({ role }) => role === 'controlplane');
   const known = [...LOOPBACK, vip, endpoint && hostOf(endpoint), ...controlPlanes.map(({ address }) => address)];
@@ -119,11 +124,11 @@ function apiHost(value: unknown, { machine: { config } }: Facts): Disagreement |
   return isIP(value) !== 0 && !known.includes(value) && { wanted: 'localhost (KubePrism), with the port 7445', risk };
 }
 
-function apiPort(
-  value: unknown,
-  { valueOf, machine: { config, node, setting }, controlPlane }: Facts,
-): Disagreement | false {
+function apiPort(value: unknown, facts: Facts): Disagreement | false {
+  if (usesServiceAddress(facts)) return false;
   if (value === undefined || value === '') return { wanted: '7445 (KubePrism)' };
+  const { valueOf, machine, controlPlane } = facts;
+  const { config, node, setting } = machine;
   const [host, port] = [String(valueOf('k8sServiceHost')), Number(value)];
   const ofApi = Number(controlPlane.setting('cluster.controlPlane.localAPIServerPort') ?? 6443);
   // KubePrism listens only on the loopback, and an API server only on a control plane.

@@ -70,7 +70,12 @@ describe('config: a fact that is written in two places', () => {
     const otherPods = patch('controlplane', { cluster: { network: { podSubnets: ['10.244.0.0/16'] } } });
     const vip = { 'cluster.vip': '192.0.2.10' };
 
+    const kubeProxy = patch('controlplane', { cluster: { proxy: { disabled: false } } });
+    const NO_ADDRESS = { k8sServiceHost: '', k8sServicePort: '' };
+
     const WRONG: [string, Edits, Edits, RegExp][] = [
+      ['no address of the API without kube-proxy', NO_ADDRESS, {}, /^in a new cluster: .*without kube-proxy\.\n.*7445/],
+      ['KubePrism without its port, also with kube-proxy', { k8sServicePort: '' }, kubeProxy, /^in a new .*7445.*$/],
       [
         'native routing for another subnet',
         native('10.244.0.0/16'),
@@ -120,11 +125,8 @@ describe('config: a fact that is written in two places', () => {
         { k8sServiceHost: '192.0.2.10', k8sServicePort: '6443' },
         { ...vip, ...kubePrism({ enabled: false }) },
       ],
-      [
-        'kube-proxy that a patch keeps',
-        { kubeProxyReplacement: false },
-        patch('controlplane', { cluster: { proxy: { disabled: false } } }),
-      ],
+      ['kube-proxy that a patch keeps', { kubeProxyReplacement: false }, kubeProxy],
+      ["the API's service address with kube-proxy", NO_ADDRESS, kubeProxy],
     ];
     for (const [what, values, edits] of RIGHT)
       it(`accepts ${what}`, () => assert.equal(failures(...withValues(values, edits)), ''));

@@ -9,7 +9,7 @@ import { deviceSlots } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import * as pulumi from '@pulumi/pulumi';
 import type * as talos from '@pulumiverse/talos';
-import { noNewVm, whyNoDisk } from '../config/nodes/images';
+import { noDiskFor, noNewVm } from '../config/nodes/images';
 import { targetOf } from '../config/plan';
 import { etcdOf } from '../config/releases/etcd';
 import { taintsOf } from '../config/values/taints';
@@ -160,10 +160,10 @@ export class TalosNode extends pulumi.ComponentResource {
       .apply((volumes) => (volumes.includes('') ? target : { ...target, keepsDataDisk: true as const }));
   }
 
-  /** The refusal for a node without a disk image. */
+  /** The refusal for a node that cannot be cloned. */
   private get noNewVm(): string | undefined {
     const { config, node } = this.args;
-    const noDisk = node.metal ? undefined : whyNoDisk(config, node);
+    const noDisk = noDiskFor(config, node.name, node);
     return noDisk && noNewVm(node.name, noDisk);
   }
 

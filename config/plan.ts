@@ -27,9 +27,6 @@ import { vmArgumentsOf } from './nodes/vmArguments';
  * It must not depend on the position of a node in the file, or a new node would change the others.
  */
 
-/** GiB. A clone has this size until its disk is grown. */
-export const TEMPLATE_DISK = 10;
-
 export interface TemplatePlan {
   /** `a-thor-gpu`: slot, host, variant. */
   key: string;

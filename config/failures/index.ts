@@ -18,6 +18,7 @@ import {
 } from './kubernetesOptions';
 import { refusedKubeletLabels, refusedLabels, takenRegion, refusedTaints } from './labels';
 import { patchedMachines, type PatchedMachine } from './machine';
+import { littleMemory } from './memory';
 import { nicsOfAddOnsRule } from './nicNames';
 import { unreadableDocuments, untestedTalos } from './newDocuments';
 import { runtimeConfigRule } from './runtimeConfig';
@@ -49,6 +50,7 @@ export function failuresOf(
     refusedKubeletLabels,
     refusedTaints,
     twoInstallDisks,
+    littleMemory,
     placeholderRule(isMeant),
     pinnedImages,
     foreignDnsAddress,

@@ -2,6 +2,7 @@ import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import semver from 'semver';
 import type { NodeConfig, Slot, StackConfig, Variant } from '../schema';
 import type { OwnImage } from '../shapes/images';
+import { hardwareOf, TEMPLATE_DISK } from './placement';
 
 type Images = Pick<StackConfig, 'talos' | 'releases'>;
 
@@ -44,7 +45,7 @@ export function releaseInTag(installer: string): string | undefined {
 
 export interface NoDisk {
   because: string;
-  /** What gives it a disk image, as a sentence. */
+  /** What makes a new VM possible, as a sentence. */
   remedy: string;
 }
 
@@ -61,10 +62,28 @@ export function whyNoDisk(config: Images, key: ImageKey): NoDisk | undefined {
   };
 }
 
-/** The same for a node. Undefined for one without a VM, which needs no disk image. */
-export function noDiskFor(config: Images & Pick<StackConfig, 'nodes'>, name: string): NoDisk | undefined {
+/**
+ * The same for a node, whose disk may also be too small for a clone. Undefined for one without a VM, which needs no disk image.
+ * @param image default: the one that the stack file gives it.
+ */
+export function noDiskFor(
+  config: Images & Pick<StackConfig, 'nodes' | 'roles'>,
+  name: string,
+  image?: ImageKey,
+): NoDisk | undefined {
   const node = config.nodes[name];
-  return node && !node.metal ? whyNoDisk(config, imageKeyOf(config, node)) : undefined;
+  if (!node || node.metal) return undefined;
+  return whyNoDisk(config, image ?? imageKeyOf(config, node)) ?? tooSmallForClone(config, node);
+}
+
+function tooSmallForClone(config: Pick<StackConfig, 'roles'>, node: NodeConfig): NoDisk | undefined {
+  const { disk } = hardwareOf(config, node);
+  if (disk >= TEMPLATE_DISK) return undefined;
+  const key = node.hardware.disk === undefined ? `roles.${node.role}.disk` : "the node's hardware.disk";
+  return {
+    because: `a system disk of ${disk} GiB is smaller than that of the template`,
+    remedy: `Set ${key} to ${TEMPLATE_DISK} or more.`,
+  };
 }
 
 export function noNewVm(node: string, { because, remedy }: NoDisk): string {

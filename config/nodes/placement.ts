@@ -1,6 +1,12 @@
 import { keyOf, serialOf, slotAt } from '@prox-ops/operations/clients/diskSlots';
 import type { Hardware, NodeConfig, StackConfig } from '../schema';
 
+/** GiB. A clone has this size until its disk is grown, and no disk can shrink. */
+export const TEMPLATE_DISK = 10;
+
+/** MiB that a new node needs. */
+export const LEAST_MEMORY = 2048;
+
 /** Bridges and storages that a host or a node can set for itself. */
 export type PlacementKey = 'bridge' | 'trunkBridge' | 'storage' | 'dataStorage' | 'imageStorage';
 
@@ -53,6 +59,19 @@ export function plannedDataDisks(config: Pick<StackConfig, 'proxmox' | 'roles'>,
     const { size, storage = usual } = typeof disk === 'number' ? { size: disk } : disk;
     return size === 0 ? [] : [{ slot: slotOfEntry(disk, index), size, storage }];
   });
+}
+
+/** What gives a node one more data disk, as `KEY: VALUE` of the stack file, and the slot of that disk. */
+export function furtherDataDisk(
+  config: Pick<StackConfig, 'roles'>,
+  name: string,
+  node: NodeConfig,
+  size: number,
+): { setting: string; slot: number } {
+  const entries = [...[hardwareOf(config, node).dataDisk ?? []].flat(), size];
+  const section = node.hardware.dataDisk === undefined ? `roles.${node.role}` : `nodes.${name}.hardware`;
+  const list = entries.map((entry) => JSON.stringify(entry)).join(', ');
+  return { setting: `${section}.dataDisk: [${list}]`, slot: entries.length };
 }
 
 /** The slot of an entry of `dataDisk`. */

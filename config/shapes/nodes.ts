@@ -27,8 +27,9 @@ import { places } from './proxmox';
 import { vmArguments } from './vm';
 
 const count = whole(1);
-const memory = whole(2048);
-const disk = whole(10);
+// A VM that exists may be smaller than a new one must be. A lower number for memory is meant as GiB.
+const memory = whole(512);
+const disk = whole(1);
 
 const placedDisk = z.strictObject({
   size: whole(1).describe('Size in GiB.'),
@@ -51,8 +52,8 @@ function dataDisks(least: number) {
 const hardware = z.strictObject({
   cores: count.describe('CPU cores of each socket.'),
   sockets: count.default(1).describe('CPU sockets.'),
-  memory: memory.describe('Memory in MiB.'),
-  disk: disk.describe('System disk in GiB.'),
+  memory: memory.describe('Memory in MiB. A new node needs 2048.'),
+  disk: disk.describe('System disk in GiB. A new VM needs 10.'),
   dataDisk: dataDisks(1).describe(
     'Data disk in GiB, which outlives the VM, or a list for scsi1, scsi2 and so on. Absent: none.',
   ),

@@ -159,7 +159,7 @@ const EDITS: Record<string, Edit> = {
   'node-slot-empty': { 'address: 10.0.0.2': '$&, release: b' },
   'non-breaking-space': { 'timeServers: [10.0.0.254]': 'timeServers:\u00a0[10.0.0.254]' },
   'not-yaml': { 'b: 9010}': 'b: 9010' },
-  'number-too-small': { 'memory: 8192': 'memory: 1024' },
+  'number-too-small': { 'memory: 8192': 'memory: 256' },
   'pci-mapping-name-invalid': { 'local]': '$&, pci: [gpu.0]' },
   'pci-not-on-host': { ...GPU_HOST, ...NVIDIA, 'address: 10.0.0.2': '$&, variant: gpu, pci: [thor-gpu]' },
   'pci-twice': {

@@ -51,7 +51,7 @@ const SAME: Record<string, [typed: string, clean?: string]> = {
 };
 
 const REFUSED: Record<string, [typed: string, message: RegExp]> = {
-  'memory that may be GiB': [briefWith('8192', '8'), /at least 2048 \(MiB, or with a unit like 8GiB\), found 8$/],
+  'memory that may be GiB': [briefWith('8192', '8'), /at least 512 \(MiB, or with a unit like 8GiB\), found 8$/],
   'a part of a GiB': [briefWith('disk: 20', 'disk: 20000M'), /\(GiB, .*found "20000M"/],
   'a decimal comma': [worker('hardware: {dataDisk: "1,5T"}'), /found "1,5T"/],
   'a misspelt key of a disk': [worker('hardware: {dataDisk: [{size: 5, storge: ceph}]}'), /Did you mean 'storage'/],

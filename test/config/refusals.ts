@@ -148,7 +148,7 @@ export const REFUSALS: Record<string, string> = {
   'not-yaml':
     'line 14: This is not valid YAML: The indentation does not fit the lines before, or a bracket is not closed.',
   'number-too-small':
-    'line 19, prox-ops:roles.worker.memory: expected a whole number of at least 2048 (MiB, or with a unit like 8GiB), found 1024',
+    'line 19, prox-ops:roles.worker.memory: expected a whole number of at least 512 (MiB, or with a unit like 8GiB), found 256',
   'pci-not-on-host': 'line 22, prox-ops:nodes.work-1.pci.0: expected a PCI mapping of odin (odin-gpu), found thor-gpu',
   'pci-twice':
     'line 22, prox-ops:nodes.work-1.pci.0: work-1 would not start, because odin-gpu on odin is already used by ctrl-1. Give each node its own device.',

@@ -9,7 +9,7 @@ import type { RollbackFacts } from '@prox-ops/operations/procedure/recovery';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract/contract';
 import { named, sentence } from '@prox-ops/operations/runtime/words';
-import { noNewVm, whyNoDisk } from '../../../config/nodes/images';
+import { noDiskFor, noNewVm } from '../../../config/nodes/images';
 import { planCluster } from '../../../config/plan';
 import type { SlotChoice } from '../../../config/releases/slots';
 import type { Slot } from '../../../config/schema';
@@ -89,7 +89,7 @@ async function planRollback(
   const slot = way?.slot ?? planned.slot;
   const method = reverse(options, { slot, release, withoutApi });
   if (typeof method === 'string') return notNow(method);
-  const noDisk = whyNoDisk(way?.config ?? config, { slot, variant: planned.variant });
+  const noDisk = noDiskFor(way?.config ?? config, name, { slot, variant: planned.variant });
   if (noDisk && method instanceof Replacement) return notNow(noNewVm(name, noDisk));
   const obstacle = await noWayBack(stack, name, release.talos, method instanceof Replacement ? 'roll back' : 'finish');
   if (obstacle !== undefined) return impossible(obstacle);

@@ -2,14 +2,25 @@ import type * as cel from '@marcbachmann/cel-js';
 import type * as celValues from '@marcbachmann/cel-js/evaluator';
 import { keyOf, serialOf, usualOptions } from '@prox-ops/operations/clients/diskSlots';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { GIB } from '@prox-ops/operations/runtime/sizes';
+import { parseBytes } from '@prox-ops/operations/runtime/values';
 import { nameOf } from '@prox-ops/operations/talosForm/newParts';
+import { maxBy } from 'es-toolkit/array/maxBy';
 import { patchesOf } from '../nodes/bootConfiguration';
-import { plannedDataDisks, hardwareOf, linkSelector } from '../nodes/placement';
+import {
+  type DataDiskPlan,
+  furtherDataDisk,
+  hardwareOf,
+  hasSatellite,
+  linkSelector,
+  plannedDataDisks,
+} from '../nodes/placement';
 import { SCRATCH, scratchDisksOf } from '../nodes/scratchDisks';
 import { systemDiskSlot, vmArgumentsOf } from '../nodes/vmArguments';
 import { Problem } from '../problem';
+import { valueAt } from '../reading/values';
 import type { NodeConfig, StackConfig } from '../schema';
-import { receivedPatches, type Patch, selectorOf } from './receivers';
+import { receivedPatches, type Patch, type PatchWithNodes, selectorOf } from './receivers';
 
 /** A disk of a VM, as the stack file describes it. */
 interface VmDisk {
@@ -29,9 +40,7 @@ export function selectorsWithoutMatch(config: StackConfig): Problem[] {
     if (selector === undefined) return [];
     const missing = nodes.filter(([, node]) => isLast(config, node, patch) && cannotMatch(config, node, selector));
     if (missing.length === 0) return [];
-    const [disk] =
-      patch['kind'] === 'VolumeConfig' ? [] : missing.flatMap(([, node]) => plannedDataDisks(config, node));
-    const working = disk ? linkSelector(disk.slot) : 'system_disk';
+    const { advice, working } = proposedDisk(config, missing, patch);
     return new Problem(
       at,
       `a selector that matches a disk, like ${working}`,
@@ -39,11 +48,50 @@ export function selectorsWithoutMatch(config: StackConfig): Problem[] {
       (names) =>
         `Talos would find no disk for the volume ${String(patch['name'])} on a new VM of ${names}, because none of its virtual disks matches the selector.`,
       {
-        remedy: `Select ${disk ? `the data disk by its link, here ${keyOf(disk)}` : 'the system disk'}: ${working}`,
+        remedy: `${advice}: ${working}`,
         nodes: missing.map(([name]) => name),
       },
     );
   });
+}
+
+/** A data disk with room that nothing else uses, or else a further one. A volume that grows takes all of its disk. */
+function proposedDisk(
+  config: StackConfig,
+  nodes: PatchWithNodes['nodes'],
+  volume: Patch,
+): { advice: string; working: string } {
+  const found = nodes.find(([, node]) => plannedDataDisks(config, node).length > 0);
+  if (!found || volume['kind'] === 'VolumeConfig') return { advice: 'Select the system disk', working: 'system_disk' };
+  const [name, node] = found;
+  const sizeAt = (key: string): number => parseBytes(valueAt(volume, ['provisioning', key])) / GIB;
+  const free = unusedDataDisks(config, node, volume).find(({ size }) => size > sizeAt('minSize'));
+  if (free)
+    return { advice: `Select the data disk by its link, here ${keyOf(free)}`, working: linkSelector(free.slot) };
+  // The partition table needs some of the disk.
+  const size = Math.ceil(Math.max(sizeAt('minSize'), sizeAt('maxSize')) || USUAL_VOLUME) + 1;
+  const { setting, slot } = furtherDataDisk(config, name, node, size);
+  return { advice: `Give it another data disk, with ${setting}. Select that by its link`, working: linkSelector(slot) };
+}
+
+/** GiB, for a volume without a size. */
+const USUAL_VOLUME = 9;
+
+/** LINSTOR and `machine.disks` count for the first data disk, and each other volume for the largest one that it may select. */
+function unusedDataDisks(config: StackConfig, node: NodeConfig, volume: Patch): DataDiskPlan[] {
+  const patches = patchesOf(config, node);
+  const isFirstUsed = hasSatellite(config, node) || patches.some((one) => valueAt(one, ['machine', 'disks']));
+  const others = patches.filter((one) => nameOf(one) !== nameOf(volume) && ('$patch' in one || selectorOf(one)));
+  // The last patch of a volume wins.
+  const selectors = new Map(others.map((one) => [nameOf(one), selectorOf(one)]));
+  let unused = plannedDataDisks(config, node).slice(isFirstUsed ? 1 : 0);
+  for (const selector of selectors.values().filter((one) => one !== undefined)) {
+    const keys = disksOf(config, node).flatMap((disk) => (mayMatch(disk, selector) ? disk.key : []));
+    const selected = unused.filter((disk) => keys.includes(keyOf(disk)));
+    const largest = maxBy(selected, ({ size }) => size);
+    unused = unused.filter((disk) => disk !== largest);
+  }
+  return unused;
 }
 
 /** Whether no later patch of the node has another selector for the volume, or deletes it. */
@@ -57,9 +105,11 @@ function isLast(config: StackConfig, node: NodeConfig, patch: Patch): boolean {
 /** A device that is passed through may bring other disks. */
 function cannotMatch(config: StackConfig, node: NodeConfig, selector: string): boolean {
   if (node.pci.length + node.usb.length > 0) return false;
-  return disksOf(config, node).every((disk) =>
-    reportsOf(disk, selector).every((report) => evaluated(selector, report, disk.isSystem) === false),
-  );
+  return !disksOf(config, node).some((disk) => mayMatch(disk, selector));
+}
+
+function mayMatch(disk: VmDisk, selector: string): boolean {
+  return reportsOf(disk, selector).some((report) => evaluated(selector, report, disk.isSystem) !== false);
 }
 
 function disksOf(config: StackConfig, node: NodeConfig): VmDisk[] {

@@ -2,7 +2,7 @@ import { sumBy } from 'es-toolkit/math/sumBy';
 import { DATA_DISK_KEY, keyOf } from '@prox-ops/operations/clients/diskSlots';
 import { cpuTypeProblem } from '@prox-ops/operations/vmOptions/cpuTypes';
 import { memoize } from 'es-toolkit/function/memoize';
-import { plannedDataDisks, hardwareOf, placeOf } from '../nodes/placement';
+import { furtherDataDisk, plannedDataDisks, hardwareOf, placeOf } from '../nodes/placement';
 import { planNics, type NicPlan } from '../plan';
 import { Problem } from '../problem';
 import { valueAt } from '../reading/values';
@@ -184,7 +184,8 @@ function* scratchDisks(config: Part, name: string, node: NodeConfig, vm: VmArgum
         `0 for ${name}, because data on a scratch disk would count as kept on a node with a data disk`,
         size,
         `${name} cannot have both a scratch disk and a data disk, because data on the scratch disk would ` +
-          `count as kept and then be deleted. Set this size to 0 for ${name}.`,
+          `count as kept and then be deleted. Make it a further data disk, with ${furtherDataDisk(config, name, node, size).setting}, ` +
+          `and set this size to 0 for ${name}.`,
       ];
     if (storage !== usual && storages?.includes(storage) === false)
       yield [`${at}.datastoreId`, `one of the storages of ${node.host} (${storages.join(', ')})`, storage];

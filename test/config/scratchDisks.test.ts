@@ -55,6 +55,15 @@ describe('a scratch disk', () => {
     assert.equal(problems({ scsi2: { size: 10 } }, { hardware, vm: { disks: { scsi2: { size: 0 } } } }), '');
   });
 
+  it('names the list of data disks with which the node keeps that disk', () => {
+    const disks = { scsi2: { size: 10 } };
+    const first = { size: 100, storage: 'local' };
+    const [, key, list = ''] = /with (\S+): (\[.*\]),/.exec(problems(disks, { hardware: { dataDisk: [first] } })) ?? [];
+    assert.deepEqual([key, JSON.parse(list)], ['nodes.c1.hardware.dataDisk', [first, 10]]);
+    const followed = { hardware: { dataDisk: JSON.parse(list) as unknown }, vm: { disks: { scsi2: { size: 0 } } } };
+    assert.equal(problems(disks, followed), '');
+  });
+
   it('needs a size, a slot and a storage that exist, and room for its volume', () => {
     assert.equal(problems({ scsi1: { size: 10, datastoreId: 'local' } }), '');
     assert.match(problems({ scsi1: { size: 10, datastoreId: 'tank' } }), /storages of pve.*found tank/);

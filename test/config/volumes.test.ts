@@ -72,6 +72,33 @@ describe('volumes in patches', () => {
     }
   });
 
+  describe('for swap whose selector finds no disk', () => {
+    const volume = (kind: string, name: string, match: string, minSize?: string): object => ({
+      ...{ apiVersion: 'v1alpha1', kind, name },
+      provisioning: { diskSelector: { match }, ...(minSize && { minSize }) },
+    });
+    const PHOTOS = volume('UserVolumeConfig', 'photos', '!system_disk && disk.size > 50u * GiB');
+    const advice = (dataDisk: unknown, others: object[], match = "disk.transport == 'nvme'"): string =>
+      adviceOn({
+        'roles.worker.dataDisk': dataDisk,
+        'talos.patches.worker': [...others, volume('SwapVolumeConfig', 'swap', match, '6GiB')],
+      });
+
+    it('proposes a further data disk if another volume has the only one, and accepts that', () => {
+      const [, list = '', working] =
+        /roles\.worker\.dataDisk: (\[.*?\])\. .*?: (.*)$/m.exec(advice(150, [PHOTOS])) ?? [];
+      assert.equal(list, '[150, 7]');
+      assert.match(working ?? '', /-scsi2'/);
+      assert.equal(advice(JSON.parse(list), [PHOTOS], working), adviceOn({ 'roles.worker.dataDisk': [150, 7] }));
+    });
+
+    it('proposes the data disk that has room and no other volume', () => {
+      assert.match(advice([150, 4, 8], [PHOTOS]), /by its link, here scsi3: /);
+      const deleted = { apiVersion: 'v1alpha1', kind: 'UserVolumeConfig', name: 'photos', $patch: 'delete' };
+      assert.match(advice(150, [PHOTOS, deleted]), /by its link, here scsi1: /);
+    });
+  });
+
   it('does not warn about the link of a disk that exists, or about a selector with an alternative', () => {
     for (const match of [link('data'), link('drive-scsi1'), link('drive-scsi0'), `${link('old')} || !system_disk`])
       assert.equal(adviceOn({ ...sized('1GB', match), ...DATA_DISK }), adviceOn(DATA_DISK), match);

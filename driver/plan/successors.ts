@@ -3,6 +3,7 @@ import { drawbacksIn } from '../../config/machines/drawbacks';
 import { type NodePlan, planCluster } from '../../config/plan';
 import type { PlannerChange } from '../../config/planner/change';
 import { compareMachine, type ComparisonSources } from './machines/compare';
+import { isProtected } from './machines/vm';
 
 type Sources = Pick<ComparisonSources, 'config' | 'state'>;
 
@@ -32,5 +33,6 @@ export function withDrawbacks<T extends PlannerChange>(
 /** The preflight blocks a replacement for these. */
 function lostOptions(sources: Sources, plan: NodePlan, options: VmOptions): string[] {
   const { vm } = compareMachine({ ...sources, encrypted: [] }, plan, { gets: 'vm', next: undefined }, { options });
-  return vm.filter(({ vanishes, isIntended }) => vanishes && !isIntended).map(({ setting }) => setting);
+  const lost = vm.filter(({ vanishes, isIntended }) => vanishes && !isIntended).map(({ setting }) => setting);
+  return isProtected(options) ? [...lost, 'protection'] : lost;
 }

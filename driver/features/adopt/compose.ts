@@ -26,11 +26,13 @@ import {
   roleHardware,
   type NodePlacement,
 } from './composeNodes';
+import { noteForeignScratchDisks } from './disks';
 import type { Findings } from './findings';
 import { nestedValue, asText } from './liveCluster';
 import type { Pair } from './pairing';
 import { noteWithheld, withoutPlainSecrets } from './plainSecrets';
 import { withoutEmptyValues, mostCommon } from './properties';
+import { isProtected } from '../../plan/machines/vm';
 import { templateName } from '../../../config/plan';
 import { BUILT_IN_VARIANTS } from '../../../config/nodes/variants';
 import type { Release } from '../../../config/schema';
@@ -82,10 +84,12 @@ export function composeStackFile(
   });
   const { region, nodes } = withDerivedLabels(found);
   const isAllMetal = vms.length === 0 && pairs.length > 0;
-  const shared = withSharedKeys(roles, nodes);
+  const shared = withSharedKeys(roles, nodes, pairs);
   const further = withSharedBridge(networks, nodes);
   noteLeases(pairs, findings);
   noteOldTemplates(vms, live, variants, findings);
+  noteProtection(vms, findings);
+  noteForeignScratchDisks(vms, findings);
   const raw = withoutEmptyValues({
     cluster,
     proxmox: isAllMetal
@@ -204,6 +208,20 @@ function noteOldTemplates(pairs: Pair[], { vms }: SiteDetails, { of }: Variants,
     'delete the old templates in Proxmox, unless another cluster uses them',
     `The cluster gets new templates, and no longer needs those that prox-ops made earlier: ${named(ids, Infinity)}. ` +
       'Delete them in Proxmox, unless another cluster uses them.',
+  );
+}
+
+function noteProtection(pairs: Pair[], findings: Findings): void {
+  const names = pairs.filter(({ options }) => isProtected(options)).map(({ node }) => node.name);
+  if (names.length === 0) return;
+  const settle = 'turn Protection off in the options of its VM';
+  findings.differs(
+    `${names.join(', ')}: protection`,
+    'on',
+    'off',
+    `before a node is replaced or removed, ${settle}`,
+    `Proxmox protects the ${names.length === 1 ? 'VM' : 'VMs'} of ${named(names, Infinity)} from deletion, so every release is ` +
+      `installed in place. Before you replace or remove such a node, ${settle}.`,
   );
 }
 

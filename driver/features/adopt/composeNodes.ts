@@ -3,7 +3,7 @@ import { busOf, keyOf, slotAt } from '@prox-ops/operations/clients/diskSlots';
 import { argumentsFor } from '@prox-ops/operations/vmOptions/vmOptions';
 import { mapValues } from 'es-toolkit/object/mapValues';
 import { omitBy } from 'es-toolkit/object/omitBy';
-import type { DataDiskPlan } from '../../../config/nodes/placement';
+import { type DataDiskPlan, LEAST_MEMORY, TEMPLATE_DISK } from '../../../config/nodes/placement';
 import { reservedTags } from '../../../config/plan';
 import { mapping, type Mapping } from '../../../config/reading/values';
 import type { Variant } from '../../../config/schema';
@@ -63,13 +63,15 @@ function hardwareOf(pair: Pair): Mapping {
   };
 }
 
-/** The hardware of most nodes with this role. */
+/** The hardware of most nodes with this role, but no less than a new node needs. */
 export function roleHardware(pairs: Pair[], role: 'controlplane' | 'worker'): Mapping {
   const own = pairs.filter(({ node }) => node.role === role);
   const all = (own.length > 0 ? own : pairs).map(hardwareOf);
   const usual = (key: string): unknown => mostCommon(all.map((one) => one[key]));
   const common = Object.keys(all[0] ?? {}).map((key): [string, unknown] => [key, usual(key)]);
-  return Object.fromEntries(common.filter(([key, value]) => key !== 'dataDisk' || value !== 0));
+  const shared = Object.fromEntries(common.filter(([key, value]) => key !== 'dataDisk' || value !== 0));
+  const atLeast = (key: string, least: number): number => Math.max(Number(shared[key] ?? 0), least);
+  return { ...shared, memory: atLeast('memory', LEAST_MEMORY), disk: atLeast('disk', TEMPLATE_DISK) };
 }
 
 export interface NodeContext {

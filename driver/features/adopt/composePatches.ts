@@ -24,12 +24,14 @@ import { nestedValue as settingAt, asText as textOf, type LiveNode } from './liv
 import { byOwnerWithNetwork, isOfNetwork, withWholeNetwork } from './networkPatches';
 import { inSharedSpelling, type Spelling } from './nodeValues';
 import { plannedPairs, type Pair } from './pairing';
-import { patchesPath, type Owner } from './sharing';
+import { isIn, patchesPath, staysWithDevice, type Owner } from './sharing';
 
 /** The settings that `talos.presets: false` leaves out. */
 const PRESET = /\.(disableSearchDomain|disableDefault|validSubnets|advertisedSubnets|apiServer\.certSANs)$/;
 /** prox-ops sets these after the patches of the cluster and of a role. */
 const SET_LATE = /^machine\.(kernel\.modules|kubelet\.extraConfig\.registerWithTaints)$/;
+const LABEL_OR_TAINT =
+  /^machine\.node(Labels|Taints)\.|^KubeNodeConfig\.(labels|taints)\.|\.(node-labels|register-with-taints|registerWithTaints)$/;
 /** Where a node's name, host or address means that node. Elsewhere it may be a server that all nodes use. */
 const OF_ITS_NODE = /certSANs$|^machine\.(node(Labels|Annotations)|kubelet\.extra(Args|Config))\./;
 /** With such a document, prox-ops writes the servers of the stack file into it. */
@@ -111,7 +113,13 @@ function shared(config: StackConfig, pairs: Pair[], found: Map<LiveNode, ValueCh
   const changes = new Map(
     nodes.map(({ node }, index) => [node, [...(spelled[index] ?? []), ...domainOf(config, node)]]),
   );
-  const isOwn = ({ name, next }: ValueChange): boolean => SET_LATE.test(name) && next !== undefined;
+  const isOwn = (change: ValueChange): boolean => {
+    const { name, path, live, next } = change;
+    if (SET_LATE.test(name) && next !== undefined) return true;
+    if (live === undefined || !LABEL_OR_TAINT.test(name)) return false;
+    const owners = pairs.filter(({ node }) => isIn(changes.get(node), change));
+    return staysWithDevice(path.at(-1) ?? '', live, owners);
+  };
   const variantOf = (node: LiveNode): string => plans.get(node)?.variant ?? '';
   return byOwnerWithNetwork(changes, { isOwn, fitsWorker, variantOf }, (node) => plans.get(node)?.metal !== undefined);
 }

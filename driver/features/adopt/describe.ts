@@ -14,7 +14,7 @@ import { type Plaintexts, withPlaintexts } from '../../engine/access/stackSecret
 import type { MachineDifference } from '../../plan/rollPlan';
 import { settingChanges } from '@prox-ops/operations/talosForm/valueChanges';
 import { HIDDEN } from '../../plan/machines/shown';
-import { compareVm, argumentsToKeep } from '../../plan/machines/vm';
+import { compareVm, argumentsToKeep, isProtected } from '../../plan/machines/vm';
 import { nextConfiguration, withPatches } from './composePatches';
 import { plannedPairs, type Pair } from './pairing';
 import { macsOf } from '../../plan/machines/compare';
@@ -92,7 +92,7 @@ function withUnmanaged(raw: Mapping, vms: Pair[]): Mapping {
     const left = compareVm(config, plan, options).filter(
       (one) => one.isManualChange && !SET_BY_UPDATE.includes(one.option),
     );
-    const settings = left.map(({ setting }) => setting);
+    const settings = [...left.map(({ setting }) => setting), ...(isProtected(options) ? ['protection'] : [])];
     return settings.length === 0 ? all : mapping(withValueAt(all, ['nodes', plan.name, 'unmanaged'], settings));
   }, raw);
 }

@@ -2,6 +2,8 @@ import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { optionFamily, SYSTEM_DISK } from '@prox-ops/operations/vmOptions/optionTable';
 import { GIB } from '@prox-ops/operations/runtime/sizes';
 import { DATA_DISK_KEY } from '@prox-ops/operations/clients/diskSlots';
+import { fileIn, volumeOwnerId } from '@prox-ops/operations/clients/proxmox/drives';
+import { named } from '@prox-ops/operations/runtime/words';
 import type { Mapping } from '@prox-ops/operations/runtime/values';
 import type { Findings } from './findings';
 import type { Pair } from './pairing';
@@ -47,6 +49,24 @@ export function scratchSlotOf({ options, documents }: Pick<Pair, 'options' | 'do
   if (mappingsInList(nestedValue(mainDocument(documents), 'machine', 'disks')).length > 0) return undefined;
   const volumes = documents.filter((one) => /VolumeConfig$/.test(String(one['kind'])) && mayBeOnIt(one));
   return volumes.every(holdsNoData) && volumes.some(isOnIt) ? slot : undefined;
+}
+
+/** Another VM may own the disk so that it outlives the node's VM. But a new VM must not start with the old /var. */
+export function noteForeignScratchDisks(pairs: Pair[], findings: Findings): void {
+  const names = pairs.flatMap((pair) => {
+    const slot = scratchSlotOf(pair);
+    const owner = slot === undefined ? undefined : volumeOwnerId(fileIn(pair.vm.config[slot]));
+    return owner === undefined || owner === pair.vm.vmId ? [] : pair.node.name;
+  });
+  if (names.length === 0) return;
+  findings.differs(
+    `${names.join(', ')}: vm.disks`,
+    'a disk of another VM',
+    'an empty scratch disk',
+    'keep data in volumes, and delete the old disk after a replacement',
+    `A new VM for ${named(names, Infinity)} gets an empty disk for EPHEMERAL (/var) or swap. The present disk belongs to ` +
+      'another VM and is not deleted, but it is not attached again.',
+  );
 }
 
 /** A volume without a selector is on the system disk, unless Talos discovers it. */

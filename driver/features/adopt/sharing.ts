@@ -1,5 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
+import { optionFamily } from '@prox-ops/operations/vmOptions/optionTable';
 import type { LiveNode } from './liveCluster';
+import type { Pair } from './pairing';
 
 /** Who has a setting: all nodes, those of a role or of a variant, or one node. */
 export type Owner = 'cluster' | LiveNode['role'] | `variant ${string}` | `node ${string}`;
@@ -13,9 +15,27 @@ export interface SharingRules<T> {
   variantOf?: (node: LiveNode) => string;
 }
 
-/** NVIDIA's extensions, modules, labels and taints are of no use without the card, which a new node lacks. */
+/** NVIDIA's extensions, modules and other settings are of no use without the card, which a new node lacks. */
 export function needsDevice(setting: unknown): boolean {
   return /nvidia/i.test(JSON.stringify(setting));
+}
+
+/** Whether the node has what a new VM lacks: a card, a USB device, a physical disk or a folder of its host. */
+function hasDevice({ node, metal, options }: Pair): boolean {
+  if (metal) return needsDevice(node.extensions);
+  return Object.entries(options).some(([option, parts]) => {
+    const family = optionFamily(option);
+    if (family === 'diskN') return parts['storage'] === undefined;
+    return ['hostpciN', 'usbN', 'virtiofsN'].includes(family) && parts['host'] !== 'spice';
+  });
+}
+
+/**
+ * Whether a label or a taint stays with its nodes. No word shows that it is meant for a device, so it may be if all its nodes have
+ * one. A label that says where the node is fits any node.
+ */
+export function staysWithDevice(key: string, value: unknown, owners: Pair[]): boolean {
+  return !key.startsWith('topology.') && value !== '${node.host}' && owners.every(hasDevice);
 }
 
 /** A group gets what all its nodes have, also if it has one node. Only a variant gets what needs a device. */

@@ -80,7 +80,8 @@ export function findManualChanges(sources: ManualChangeSources, sides: Sides): M
 
 /** Whether the stack file says that its owner manages this option of the VM in Proxmox. */
 export function isUnmanaged({ nodes }: StackConfig, { difference: { node, of, setting } }: ManualChange): boolean {
-  return of === 'hardware' && nodes[node]?.unmanaged?.includes(setting) === true;
+  const isOption = of === 'hardware' || (of === 'vm' && setting === 'protection');
+  return isOption && nodes[node]?.unmanaged?.includes(setting) === true;
 }
 
 function undoing(node: string, settings: string[], needsNewVm = false): WayOut {

@@ -18,6 +18,11 @@ export function nextOptions(config: StackConfig, node: NodePlan): VmOptions {
   return { ...plannedOptions(nextVm(config, node)), ...furtherOptions(node) };
 }
 
+/** Proxmox refuses to delete such a VM. */
+export function isProtected(live: VmOptions): boolean {
+  return live['protection']?.[''] === '1';
+}
+
 /** How the next VM of a node differs from the live one. @param applied the inputs of the VM in the state. */
 export function compareVm(config: StackConfig, node: NodePlan, live: VmOptions, applied?: object): VmDifference[] {
   // No state has `vm.options`. One that the VM lacks counts as an edit of the stack file, and another value as a manual change.

@@ -32,6 +32,26 @@ describe('a simulated cluster that was adopted', () => {
     assert.deepEqual([...site.violations(), ...site.flaws()], []);
   });
 
+  it('gives a protected VM a minor release in place, and replaces it only once the protection is off', async () => {
+    const site = await AdoptedHistory.adopt(ISO);
+    const { generation } = site.site.world.machines.of(WORKER) ?? assert.fail();
+    await site.inProxmox(() => site.proxmox.byHand.edit(112, { protection: '1' }));
+    assert.equal((await site.status()).differences.length, 1);
+    set(site, `nodes.${WORKER}.unmanaged`, ['protection']);
+    assert.deepEqual((await site.status()).differences, []);
+    await site.run(['release', 'v1.13.0', '--kubernetes', 'v1.34.1']);
+    const rolled = await site.run(['roll']);
+    assert.equal(rolled.exitCode, 0, rolled.output);
+    const machine = site.site.world.machines.of(WORKER);
+    assert.deepEqual([machine?.generation, machine?.release.talos], [generation, 'v1.13.0']);
+    const refused = await site.run(['roll', '--replace', WORKER]);
+    assert.deepEqual([refused.exitCode, refused.begun], [2, []]);
+    assert.match(refused.output, /qm set 112 --protection 0/);
+    await site.inProxmox(() => site.proxmox.byHand.edit(112, { protection: undefined }));
+    assert.equal((await site.run(['roll', '--replace', WORKER])).exitCode, 0);
+    assert.deepEqual([...site.violations(), ...site.flaws()], []);
+  });
+
   it('gets a worker back with abort after its replacement was killed during the drain', async () => {
     const history = await AdoptedHistory.adopt(ISO);
     const { site } = history;

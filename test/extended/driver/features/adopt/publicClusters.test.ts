@@ -278,10 +278,17 @@ describe('adopt: common kinds of cluster', function () {
     assert.deepEqual(added.document('BondConfig')['addresses'], [{ address: '192.0.2.19/24' }]);
     assert.deepEqual(
       ['kernel', 'nodeLabels', 'features.kubernetesTalosAPIAccess'].map((key) => added.setting(`machine.${key}`)),
-      [machine.kernel, { site: 'attic' }, undefined],
+      // The label may be meant for the device.
+      [machine.kernel, undefined, undefined],
     );
     assert.deepEqual([added.document('Layer2VIPConfig'), added.plan.vm.vga], [{}, { type: 'virtio' }]);
     assert.equal(added.plan.startup.downDelay, 600, 'it has the guest agent');
+  });
+
+  it('gives the first worker the labels of a control plane without a device, unless they name its role', async () => {
+    const machine = { nodeLabels: { site: 'attic', 'example.org/role': 'controlplane' } };
+    const { added } = await adopted({ ...plain(() => [{ machine }]), nodes: { only: 'controlplane' } });
+    assert.deepEqual(added.setting('machine.nodeLabels'), { site: 'attic' });
   });
 
   it('lists a physical disk and a PCI address as unmanaged, and says that a reserved tag goes', async () => {
@@ -298,6 +305,20 @@ describe('adopt: common kinds of cluster', function () {
     assert.match(report, /removes the tag gpu from work/);
   });
 
+  it('names a protected VM, and lists its protection as unmanaged', async () => {
+    const { config, report } = await adopted(
+      plain(
+        () => [],
+        ({ role }) => ({ protection: role === 'worker' ? '1' : '0' }),
+      ),
+    );
+    assert.deepEqual(
+      Object.values(config.nodes).map(({ unmanaged }) => unmanaged),
+      [undefined, ['protection']],
+    );
+    assert.match(report, /Proxmox protects the VM of work\S* from deletion/);
+  });
+
   it('writes no patch that would hide the key for pods on control planes', async () => {
     const { config, file } = await adopted(
       plain(({ role }) => (role === 'worker' ? [] : [{ cluster: { allowSchedulingOnControlPlanes: false } }])),
@@ -308,10 +329,11 @@ describe('adopt: common kinds of cluster', function () {
     );
   });
 
-  it('gives a new worker all that the only one has, except what is for its NVIDIA card', async () => {
+  it('gives a new worker all that the only one has, except its labels and what is for its NVIDIA card', async () => {
     const machine = {
       kernel: { modules: [{ name: 'nvidia' }] },
       nodeLabels: { 'example.org/data': 'yes', 'nvidia.com/gpu.present': 'true' },
+      kubelet: { extraArgs: { 'node-labels': 'transcode=yes', 'max-pods': '200' } },
     };
     const vm = { hostpci0: '0000:01:00', tags: 'apps', scsi0: 'local-lvm:disk-0,size=40G,mbps_rd=400,serial=boot' };
     const kind = plain(
@@ -328,8 +350,8 @@ describe('adopt: common kinds of cluster', function () {
       ['hostpci0'],
     );
     assert.deepEqual(
-      [added.setting('machine.nodeLabels'), added.setting('machine.kernel')],
-      [{ 'example.org/data': 'yes' }, undefined],
+      ['nodeLabels', 'kernel', 'kubelet.extraArgs'].map((key) => added.setting(`machine.${key}`)),
+      [undefined, undefined, { 'max-pods': '200' }],
     );
     const { mbps_rd: limit, serial } = added.plan.vm.disks?.system ?? {};
     assert.deepEqual(

@@ -7,7 +7,7 @@ import type { VipElection } from './vip-election.js';
 import type { BootLog } from './boot-log.js';
 import type { MachineConfiguration } from './configuration.js';
 import type { InstalledSystem, SystemDisk } from './disk.js';
-import type { EtcdService } from './etcd/service.js';
+import type { EtcdService, Membership } from './etcd/service.js';
 import type { ServiceLogs } from './logs.js';
 import type { MachineNetwork } from './network.js';
 import type { ResourceStore } from './resources/store.js';
@@ -97,7 +97,11 @@ export interface Guest {
 /** The same for one boot. See `boot.ts`. */
 export interface Boot {
   /** See `FirstStart`. */
-  readonly firstStart: { readonly lacks: 'time' | 'images' | undefined; acceptedBootstrap?: () => void };
+  readonly firstStart: {
+    readonly lacks: 'time' | 'images' | undefined;
+    readonly membership: Membership;
+    acceptBootstrap(bootstrap: () => void): void;
+  };
   readonly id: string;
   readonly fleet: FleetContext;
   readonly guest: Guest;

@@ -1,4 +1,5 @@
 import type { Boot } from './context.js';
+import { hasMembershipController, type Membership } from './etcd/service.js';
 import { whyUnreachable } from './rpc/images.js';
 import { hasTime } from './rpc/time.js';
 import { forever } from './waiting.js';
@@ -16,12 +17,28 @@ export class FirstStart {
   async awaitNeeds(): Promise<void> {
     const { services, signal } = this.boot;
     while ((this.lacks = this.missing()) !== undefined) {
-      for (const service of Object.keys(this.images))
+      for (const service of Object.keys(this.images).filter((name) => name !== 'etcd' || !this.hidesEtcd))
         if (this.lacks === 'time') services.set(service, 'Waiting', 'Waiting for time sync', undefined);
         else services.set(service, 'Preparing', 'Running pre state', undefined);
       this.boot.refresh();
       await Promise.race([new Promise<void>((resolve) => (this.tryAgain = resolve)), forever(signal)]);
     }
+  }
+
+  acceptBootstrap(bootstrap: () => void): void {
+    this.acceptedBootstrap = bootstrap;
+    this.boot.services.set('etcd', 'Preparing', 'Running pre state', undefined);
+    this.boot.refresh();
+  }
+
+  /** Until etcd starts. Its certificates need the time, but only its service needs the image. */
+  get membership(): Membership {
+    if (this.lacks !== 'images') return { phase: 'preparing' };
+    return { phase: this.acceptedBootstrap ? 'member' : 'joining' };
+  }
+
+  private get hidesEtcd(): boolean {
+    return hasMembershipController(this.boot.system.version);
   }
 
   /** By service. */

@@ -40,10 +40,12 @@ export class NodeServices {
     return this.process.crashes;
   }
 
-  /** Whether the boot sequence can finish. It waits for the kubelet, and on control plane nodes for a healthy etcd. */
+  /** Whether the boot sequence can finish. It waits for the kubelet, and for a healthy etcd if Talos lists that. */
   get started(): boolean {
     const { configuration, etcd } = this.boot;
-    return !this.kubeletCrashes && (configuration?.role === 'worker' || etcd?.healthy === true);
+    return (
+      !this.kubeletCrashes && (configuration?.role === 'worker' || etcd?.healthy === true || etcd?.isListed === false)
+    );
   }
 
   start(configuration: MachineConfiguration): void {
@@ -141,7 +143,7 @@ export class NodeServices {
   /** Copies etcd's state to the service table. */
   updateEtcdService(): void {
     const { etcd, services } = this.boot;
-    if (!etcd) return;
+    if (!etcd?.isListed) return;
     services.set('etcd', etcd.state, etcd.message, etcd.state === 'Running' ? etcd.healthy : undefined);
   }
 

@@ -1,3 +1,4 @@
+import { readEtcdState } from '@prox-ops/operations/clients/etcdState';
 import type { TalosCli } from '@prox-ops/operations/clients/talos';
 import { withDataDisk } from '@prox-ops/operations/dataDisk/custody';
 import { LOST_STATE } from '@prox-ops/operations/runtime/findings/runbooks';
@@ -72,9 +73,9 @@ async function refuseOldMembers(
   );
 }
 
-/** An etcd without quorum lists no members, so Talos is asked about its service, too. */
+/** An etcd without quorum lists no members, so Talos is asked about its state, too. */
 async function runsEtcd(talos: TalosCli, address: string): Promise<boolean> {
-  const isRunning = async (): Promise<boolean> => (await talos.serviceState(address, 'etcd')).startsWith('Running');
+  const isRunning = async (): Promise<boolean> => (await readEtcdState(talos, address)).phase === 'running';
   return talos
     .etcdMembers(address)
     .then(() => true, isRunning)

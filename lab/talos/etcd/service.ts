@@ -1,7 +1,9 @@
 import type { World } from '../../world/world.js';
 import type { SystemDisk } from '../disk.js';
+import { atLeast } from '../factory/version.js';
+import { failedPrecondition } from '../rpc/status.js';
 import { isAbort, next, until } from '../waiting.js';
-import type { EtcdCluster, Member, Peer } from './cluster.js';
+import { hex, type EtcdCluster, type Member, type Peer } from './cluster.js';
 import { EtcdError, UNHEALTHY, asRpcError, dataNotEmpty, notListening } from './errors.js';
 import type { EtcdRegistry } from './registry.js';
 
@@ -10,6 +12,18 @@ const LEAVE_TIMEOUT = 300_000;
 
 export type EtcdState = 'Preparing' | 'Running' | 'Finished' | 'Failed';
 
+/** The spec of EtcdMembershipStatus, which Talos has since 1.15. */
+export interface Membership {
+  phase: 'preparing' | 'joining' | 'learner' | 'member' | 'leaving' | 'left';
+  memberID?: string;
+  error?: string;
+}
+
+/** Since 1.15, a controller decides how the machine enters the cluster, and starts the service only after that. */
+export function hasMembershipController(version: string): boolean {
+  return atLeast(version, 1, 15);
+}
+
 /**
  * The etcd service of a control plane node during one boot. With a data directory, it starts that member. Without, it
  * joins the cluster as a learner and is promoted later.
@@ -17,6 +31,9 @@ export type EtcdState = 'Preparing' | 'Running' | 'Finished' | 'Failed';
 export class EtcdService {
   private currentState: EtcdState = 'Preparing';
   private reason = '';
+  private hasStarted = false;
+  private departure: 'leaving' | 'left' | undefined;
+  private recoveryError: string | undefined;
   private run = new AbortController();
   private readonly listeners = new Set<() => void>();
 
@@ -30,6 +47,25 @@ export class EtcdService {
   private get peer(): Peer {
     const minor = Number(this.machine.disk.installed.version.split('.')[1]);
     return { ...this.machine.peer, version: minor >= 14 ? '3.7' : minor >= 11 ? '3.6' : '3.5' };
+  }
+
+  private get isControlled(): boolean {
+    return hasMembershipController(this.machine.disk.installed.version);
+  }
+
+  /** Whether `talosctl services` has it. */
+  get isListed(): boolean {
+    return this.hasStarted || !this.isControlled;
+  }
+
+  get membership(): Membership {
+    const { etcd } = this.machine.disk;
+    if (this.departure) return { phase: this.departure };
+    const error = this.recoveryError ?? /error adding member.*/.exec(this.reason)?.[0];
+    if (!etcd) return { phase: 'joining', ...(error !== undefined && { error }) };
+    const memberID = hex(etcd.member);
+    if (!this.hasStarted) return { phase: 'joining', memberID };
+    return { phase: this.registry.byId(etcd.cluster)?.member(etcd.member)?.learner ? 'learner' : 'member', memberID };
   }
 
   get state(): EtcdState {
@@ -91,7 +127,8 @@ export class EtcdService {
   bootstrap(): void {
     this.checkBootstrap();
     // Talos first cancels the service, which waits to join.
-    this.fail('Failed to run pre stage: context canceled');
+    this.run.abort();
+    this.set('Failed', 'Failed to run pre stage: context canceled');
     this.set('Finished', 'Bootstrap requested');
     const { cluster, member } = this.registry.bootstrap(this.machine.talosCluster, this.peer);
     this.storeData(cluster, member);
@@ -100,13 +137,16 @@ export class EtcdService {
 
   /** @throws RpcError AlreadyExists, see `bootstrap`. */
   checkBootstrap(): void {
+    if (this.departure && this.isControlled)
+      throw failedPrecondition('etcd member left the cluster, the machine should be rebooted to join the cluster back');
     if (this.machine.disk.etcd || this.cluster) throw dataNotEmpty();
   }
 
-  /** Marks the service as failed after an unsuccessful bootstrap, which can then be repeated. */
-  fail(reason: string): void {
-    this.run.abort();
-    this.set('Failed', reason);
+  /** Reports a snapshot that cannot be used. The bootstrap can then be repeated. */
+  failRecovery(reason: string): void {
+    this.recoveryError = `failed to recover etcd from the snapshot: ${reason}`;
+    if (!this.isControlled) this.run.abort();
+    this.set('Failed', `error recovering from the snapshot: ${reason}`);
   }
 
   /**
@@ -117,7 +157,14 @@ export class EtcdService {
     const { etcd } = this.machine.disk;
     const cluster = this.cluster;
     if (!etcd || !cluster) throw notListening();
-    await this.removeSelf(cluster, etcd.member, signal);
+    this.departure = 'leaving';
+    this.set(this.currentState, this.reason);
+    await this.removeSelf(cluster, etcd.member, signal).catch((error: unknown) => {
+      this.departure = undefined;
+      this.set(this.currentState, this.reason);
+      throw error;
+    });
+    this.departure = 'left';
     this.run.abort();
     this.set('Finished', 'Service finished successfully');
     this.dropData();
@@ -151,7 +198,13 @@ export class EtcdService {
   private async begin(signal: AbortSignal): Promise<void> {
     this.set('Preparing', 'Running pre state');
     const { etcd } = this.machine.disk;
-    if (etcd) return this.resume(etcd);
+    const wasLearner = etcd && this.registry.byId(etcd.cluster)?.member(etcd.member)?.learner;
+    if (etcd && !(wasLearner && this.isControlled)) return this.resume(etcd);
+    if (etcd) {
+      // The controller lets an interrupted learner start over.
+      await this.removeSelf(this.registry.byId(etcd.cluster)!, etcd.member, signal);
+      this.dropData();
+    }
     await this.world.clock.delay(this.world.durations.etcdJoin, signal);
     const { cluster, member } = await this.join(signal);
     this.storeData(cluster, member);
@@ -166,7 +219,7 @@ export class EtcdService {
    */
   private resume({ cluster, member }: { cluster: string; member: string }): void {
     this.registry.dataFound(this.machine.talosCluster, { cluster, member });
-    [this.currentState, this.reason] = ['Running', 'Started task etcd'];
+    [this.currentState, this.reason, this.hasStarted] = ['Running', 'Started task etcd', true];
     const started = this.registry.byId(cluster)?.start(member, this.peer.name, this.peer.version);
     if (!started) throw new Error('the member has been permanently removed from the cluster');
     this.set('Running', 'Started task etcd');
@@ -210,6 +263,7 @@ export class EtcdService {
   }
 
   private storeData(cluster: EtcdCluster, member: Member): void {
+    this.hasStarted = true;
     this.machine.disk.etcd = { cluster: cluster.id, member: member.id };
     this.registry.dataCreated(cluster.id, member.id);
   }

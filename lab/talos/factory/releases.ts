@@ -1,7 +1,15 @@
 import { inventedVersions } from '../invented-release.js';
 
 /** Latest patch of each minor release in the lab's image factory. */
-const NEWEST: Record<string, number> = { '1.9': 9, '1.10': 12, '1.11': 12, '1.12': 15, '1.13': 15, '1.14': 8 };
+const NEWEST: Record<string, number> = {
+  '1.9': 9,
+  '1.10': 12,
+  '1.11': 12,
+  '1.12': 15,
+  '1.13': 15,
+  '1.14': 8,
+  '1.15': 1,
+};
 
 const RELEASED = Object.entries(NEWEST).flatMap(([minor, newest]) =>
   Array.from({ length: newest + 1 }, (_, patch) => `v${minor}.${patch}`),

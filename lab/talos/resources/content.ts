@@ -2,10 +2,13 @@ import { randomUUID } from 'node:crypto';
 import { parseAllDocuments } from 'yaml';
 import type { Hardware } from '../../world/world.js';
 import type { Affiliate } from '../discovery.js';
+import type { Membership } from '../etcd/service.js';
+import { atLeast } from '../factory/version.js';
 import type { MachineStatus } from '../status.js';
 import type { Service } from '../services.js';
 import type { Content } from './store.js';
-import { TYPES, definitionSpec, type ResourceType } from './types.js';
+import { definitions } from './definitions.js';
+import { TYPES, type ResourceType } from './types.js';
 
 /** The data that a machine's resources are created from. */
 export interface Facts {
@@ -44,6 +47,7 @@ export interface Facts {
   /** What Talos has found on each volume, as fields of its status. */
   opened: ReadonlyMap<string, object>;
   services: Service[];
+  etcd: Membership | undefined;
   /** Cluster members that the discovery service reports. */
   members: Affiliate[];
 }
@@ -52,8 +56,7 @@ type Contents = ReadonlyMap<string, Content>;
 
 /** All resources by type. Includes types without resources, so that clients can list them. */
 export function resourcesOf(facts: Facts): [ResourceType, Contents][] {
-  return [
-    [TYPES.definition, DEFINITIONS],
+  const all: [ResourceType, Contents][] = [
     [
       TYPES.machineConfig,
       new Map([...machineConfig('v1alpha1', facts.configuration), ...machineConfig('persistent', facts.persisted)]),
@@ -65,6 +68,7 @@ export function resourcesOf(facts: Facts): [ResourceType, Contents][] {
     [TYPES.kernelParam, plain(facts.kernelParams)],
     [TYPES.diagnostic, new Map()],
     [TYPES.service, new Map(facts.services.map((service) => [service.id, serviceContent(service)]))],
+    [TYPES.etcdMembership, plain(facts.etcd ? { etcd: facts.etcd } : {})],
     [TYPES.hostname, new Map([['hostname', hostname(facts.hostname)]])],
     [TYPES.nodename, facts.nodename === undefined ? new Map() : new Map([['nodename', nodename(facts.nodename)]])],
     [TYPES.staticPod, plain(facts.staticPods)],
@@ -81,6 +85,8 @@ export function resourcesOf(facts: Facts): [ResourceType, Contents][] {
     [TYPES.disk, disks(facts.hardware)],
     [TYPES.discovered, discovered(facts.hardware)],
   ];
+  const known = all.filter(([{ since = 0 }]) => atLeast(facts.talosVersion, 1, since));
+  return [[TYPES.definition, definitions([TYPES.definition, ...known.map(([type]) => type)])], ...known];
 }
 
 function plain(specs: Record<string, object>): Contents {
@@ -93,34 +99,6 @@ export function deviceName(all: Hardware['disks'], index: number): string {
   const earlier = prefixes.slice(0, index).filter((prefix) => prefix === prefixes[index]);
   return `${prefixes[index]}${String.fromCharCode('a'.charCodeAt(0) + earlier.length)}`;
 }
-
-const DEFINITIONS: Contents = new Map(
-  Object.values(TYPES).map((type): [string, Content] => {
-    const spec = definitionSpec(type);
-    const columns = spec.columns.map(([name, path]) => ({ name, path }));
-    return [
-      type.type.toLowerCase(),
-      {
-        yaml: {
-          type: spec.type,
-          displayType: spec.display,
-          defaultNamespace: spec.namespace,
-          aliases: spec.aliases,
-          allAliases: spec.allAliases,
-          printColumns: columns.map(({ name, path }) => ({ name, jsonPath: path })),
-        },
-        proto: {
-          resource_type: spec.type,
-          display_type: spec.display,
-          default_namespace: spec.namespace,
-          aliases: spec.aliases,
-          all_aliases: spec.allAliases,
-          print_columns: columns.map(({ name, path }) => ({ name, json_path: path })),
-        },
-      },
-    ];
-  }),
-);
 
 /** The spec is a YAML string, because a configuration can have several documents. The annotation marks that. */
 function machineConfig(id: string, text: string | undefined): Contents {

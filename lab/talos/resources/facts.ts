@@ -36,6 +36,7 @@ export function resourceFacts(boot: Boot, status: MachineStatus): Facts {
     hardware: isMissing ? { ...hardware, disks: hardware.disks.slice(0, 1) } : hardware,
     opened: boot.volumes.statuses,
     services: services.list(),
+    etcd: configuration?.role === 'controlplane' ? (boot.etcd ?? boot.firstStart).membership : undefined,
     members: configuration ? fleet.discovery.members(configuration.clusterId) : [],
   };
 }

@@ -12,6 +12,8 @@ export interface ResourceType {
   message?: string;
   /** Contains secrets: only administrators may read it. */
   sensitive?: boolean;
+  /** The minor release of Talos that introduced it. */
+  since?: number;
 }
 
 const type = (
@@ -91,6 +93,20 @@ export const TYPES = {
       ['Health Unknown', '{.unknown}'],
     ],
   ),
+  etcdMembership: {
+    ...type(
+      'EtcdMembershipStatuses.etcd.talos.dev',
+      'etcd',
+      'EtcdMembershipStatus',
+      [],
+      [
+        ['Phase', '{.phase}'],
+        ['Member ID', '{.memberID}'],
+        ['Error', '{.error}'],
+      ],
+    ),
+    since: 15,
+  },
   hostname: type(
     'HostnameStatuses.net.talos.dev',
     'network',

@@ -52,13 +52,13 @@ interface BootstrapRequest {
   recover_skip_hash_check: boolean;
 }
 
-/** Returns before etcd has started. An invalid snapshot is only visible in the service's state. */
+/** Returns before etcd has started. An invalid snapshot is only visible in the state of etcd. */
 function bootstrap(guest: Guest, request: BootstrapRequest): object {
   const { boot } = guest;
   const { firstStart } = boot!;
   if (firstStart.lacks === 'time') throw failedPrecondition('time is not in sync yet');
   if (firstStart.lacks === 'images') {
-    firstStart.acceptedBootstrap = () => void bootstrap(guest, request);
+    firstStart.acceptBootstrap(() => void bootstrap(guest, request));
     return { messages: [{}] };
   }
   if (!boot!.up) throw failedPrecondition('bootstrap is not available yet');
@@ -71,7 +71,7 @@ function bootstrap(guest: Guest, request: BootstrapRequest): object {
     try {
       contents = restoreSnapshot(disk.recovery ?? Buffer.alloc(0), request.recover_skip_hash_check);
     } catch (error) {
-      service.fail(`error recovering from the snapshot: ${(error as Error).message}`);
+      service.failRecovery((error as Error).message);
       return { messages: [{}] };
     }
     disk.recovery = undefined;

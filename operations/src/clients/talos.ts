@@ -75,7 +75,6 @@ export type Talos = Omit<
   | 'maintenanceSpecs'
   | 'recoverEtcd'
   | 'secretsOf'
-  | 'usedBytes'
   | 'watchStatus'
 > &
   Partial<Pick<TalosCli, 'watchStatus'>>;
@@ -83,7 +82,7 @@ export type Talos = Omit<
 /** The part of the Talos API that starts etcd from a snapshot. */
 export type EtcdRecoverer = Pick<
   TalosCli,
-  'machineStatus' | 'recoverEtcd' | 'etcdMembers' | 'serviceState' | 'specs' | 'systemUuid'
+  'machineStatus' | 'recoverEtcd' | 'etcdMembers' | 'serviceState' | 'specs' | 'systemUuid' | 'usedBytes' | 'version'
 >;
 
 /**
@@ -351,7 +350,7 @@ export class TalosCli {
     await this.write(address, ['bootstrap', '--recover-from', snapshot], SNAPSHOT);
   }
 
-  /** State of a service and its last event: `Failed: error recovering ...`. */
+  /** State of a service and its last event: `Waiting: Waiting for time sync`. For etcd, use `readEtcdState`. */
   async serviceState(address: string, service: string): Promise<string> {
     const text = await this.read(address, ['service', service], QUICK);
     return answered(output.parseService(text), address, `service ${service}`);

@@ -1,3 +1,4 @@
+import { readEtcdState } from '../clients/etcdState.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { Event, Pod } from '../clients/kubernetesObjects.js';
 import type { Talos } from '../clients/talos.js';
@@ -59,8 +60,10 @@ export function servicesIn(unmet: readonly string[]): string[] {
 
 /** The state of these Talos services with their last events, as sentences. Leaves out what Talos does not answer. */
 export async function serviceStates(talos: Talos, address: string, services: readonly string[]): Promise<string[]> {
+  const read = async (name: string): Promise<string> =>
+    name === 'etcd' ? (await readEtcdState(talos, address)).reported : talos.serviceState(address, name);
   const states = await Promise.allSettled(
-    services.map(async (name) => `The Talos service ${name} is ${quoted(await talos.serviceState(address, name))}`),
+    services.map(async (name) => `The Talos service ${name} is ${quoted(await read(name))}`),
   );
   return states.flatMap((state) => (state.status === 'fulfilled' ? state.value : []));
 }

@@ -1,9 +1,10 @@
+import { readEtcdState } from '../clients/etcdState.js';
 import { TalosError } from '../clients/talos.js';
 import type { EtcdMember } from '../clients/talosOutput.js';
 import { forgetProof, writeTo } from '../clients/talosWrites.js';
 import { type Node } from '../clients/kubernetesObjects.js';
 import { ownMachine, machineOfNode } from '../node/ownMachine.js';
-import { messageOf, onError, PreconditionFailed } from '../runtime/errors.js';
+import { onError, PreconditionFailed } from '../runtime/errors.js';
 import type { RemainingWork, PollResult, WaitTimeout } from '../runtime/time/waiting.js';
 import { expectWithin, waitFor, type Step } from '../step/step.js';
 import {
@@ -160,7 +161,7 @@ export async function rejoinEtcd(step: Step, pendingRestore: boolean): Promise<R
   return joined;
 }
 
-/** Talos promotes a learner only during the boot that added it. After a reboot it would never vote. */
+/** Talos promotes a learner only during the boot that added it. After a reboot it never votes, or since 1.15 starts over. */
 export async function mayBeLearner(step: Step): Promise<boolean> {
   if (step.node.role !== 'controlplane') return false;
   const view = await tryReadEtcd(step);
@@ -223,8 +224,8 @@ export async function hasLeftEtcd(step: Step): Promise<boolean> {
   const { session, node } = step;
   if (node.role !== 'controlplane') return false;
   // If the Talos API does not answer, etcd counts as not stopped.
-  const state = await session.talos.serviceState(node.address, 'etcd').catch(onError([TalosError], messageOf));
-  if (!state.startsWith('Finished')) return false;
+  const state = await readEtcdState(session.talos, node.address).catch(onError([TalosError], () => undefined));
+  if (state?.phase !== 'left' && state?.phase !== 'stopped') return false;
   const view = await tryReadEtcd(step, otherControlPlanes(step.inputs));
   return !('waiting' in view || memberOf(view, node));
 }

@@ -1,3 +1,4 @@
+import { type EtcdState, type EtcdStateReader, readEtcdState } from '../clients/etcdState.js';
 import type { Proxmox } from '../clients/proxmox/client.js';
 import { type TalosCli, TalosError } from '../clients/talos.js';
 import type { Clock, NodeTarget } from '../runtime/contract/contract.js';
@@ -6,33 +7,20 @@ import { proxOps } from '../runtime/findings/remedy.js';
 import { type PollResult, until, type WaitTimeout } from '../runtime/time/waiting.js';
 import { ended } from '../runtime/words.js';
 
-/** etcd creates it when it first starts. */
-const DATA = '/var/lib/etcd/member';
 /** Milliseconds. */
 const LOOK_EVERY = 2_000;
 
 export interface BootstrapClients {
-  talos: Pick<TalosCli, 'serviceState' | 'usedBytes' | 'maintenanceStatus'>;
+  talos: EtcdStateReader & Pick<TalosCli, 'maintenanceStatus'>;
   proxmox: Pick<Proxmox, 'vm'>;
 }
 
 type ControlPlane = Pick<NodeTarget, 'name' | 'address' | 'vmId' | 'metal'>;
 
-export interface EtcdOnMachine {
-  /** Undefined: the machine does not show it, so it may have data. */
-  hasData: boolean | undefined;
-  /** The state of its etcd service, or why there is none. */
-  reported: string;
-}
-
-/** Asks a control plane whether it has etcd's data. */
-export async function etcdOn(node: ControlPlane, { talos, proxmox }: BootstrapClients): Promise<EtcdOnMachine> {
+/** Asks a control plane whether it has etcd's data. A machine that is not configured, or not created yet, has none. */
+export async function etcdOn(node: ControlPlane, { talos, proxmox }: BootstrapClients): Promise<EtcdState> {
   try {
-    const reported = await talos.serviceState(node.address, 'etcd');
-    if (reported.startsWith('Running')) return { hasData: true, reported };
-    // Before its volume is mounted, the directory is missing on every machine.
-    if (/^(Initialized|Starting|Waiting.*\bvolume)/.test(reported)) return { hasData: undefined, reported };
-    return { hasData: await talos.usedBytes(node.address, DATA).then(() => true, falseIfMissing), reported };
+    return await readEtcdState(talos, node.address);
   } catch (error) {
     const isBlank = async (): Promise<boolean> => {
       if (error instanceof TalosError && error.trouble === 'foreign')
@@ -41,13 +29,9 @@ export async function etcdOn(node: ControlPlane, { talos, proxmox }: BootstrapCl
       const vm = await proxmox.vm(node.vmId);
       return vm === undefined || vm.config?.['lock'] === 'clone';
     };
-    return { hasData: (await isBlank().catch(() => false)) ? false : undefined, reported: messageOf(error) };
+    const hasData = (await isBlank().catch(() => false)) ? false : undefined;
+    return { phase: 'preparing', hasData, reported: messageOf(error) };
   }
-}
-
-function falseIfMissing(error: unknown): false {
-  if (!messageOf(error).includes(`${DATA}: no such file or directory`)) throw error;
-  return false;
 }
 
 /**
@@ -69,8 +53,8 @@ export function awaitEmptyEtcd(
       );
     const unknown = all.find(({ hasData }) => hasData === undefined);
     if (unknown) return { waiting: `${unknown.name} has not shown whether it has data`, error: unknown.reported };
-    const { reported = '' } = all.find(({ name }) => name === first.name) ?? {};
-    const accepts = /^(Preparing|Failed|Finished)/.test(reported);
+    const { phase, reported = '' } = all.find(({ name }) => name === first.name) ?? {};
+    const accepts = phase === 'joining' || phase === 'failed' || phase === 'stopped';
     return accepts ? { done: undefined } : { waiting: `${first.name} cannot start it yet (${reported})` };
   };
   const onWaiting = (why: string): void => report(`waiting to bootstrap etcd: ${why}`);

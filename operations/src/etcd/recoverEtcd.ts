@@ -1,3 +1,4 @@
+import { type EtcdState, readEtcdState } from '../clients/etcdState.js';
 import { TalosError, type EtcdRecoverer } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import { forgetProof, writeTo } from '../clients/talosWrites.js';
@@ -38,14 +39,17 @@ const HAS_DATA = /AlreadyExists|data directory is not empty/;
 export async function recoverEtcd(recovery: Recovery): Promise<void> {
   const { name, address, snapshot, talos, report } = recovery;
   forgetProof(talos, recovery);
+  let hasFailedBefore = false;
   const begin = async (): Promise<PollResult<string>> => {
     // Check first that the machine answers: the upload of a large snapshot takes long.
     await talos.machineStatus(address);
+    hasFailedBefore = (await stateOf(recovery)).phase === 'failed';
     await writeTo({ talos, node: recovery }, 'recoverEtcd', snapshot);
     return { done: 'accepted the snapshot' };
   };
   report(`${name} ${await waitFor(recovery, `${name} did not accept the snapshot`, () => begin().catch(notYet))}`);
-  const state = await waitFor(recovery, `etcd did not start from the snapshot on ${name}`, () => running(recovery));
+  const failure = `etcd did not start from the snapshot on ${name}`;
+  const state = await waitFor(recovery, failure, () => running(recovery, hasFailedBefore));
   report(`${name}: ${state}`);
 }
 
@@ -73,7 +77,7 @@ function notYet(error: unknown): PollResult<string> {
   throw new PreconditionFailed({ message: `The machine refused the snapshot: ${ended(text)}` });
 }
 
-async function running(recovery: Recovery): Promise<PollResult<string>> {
+async function running(recovery: Recovery, hasFailedBefore: boolean): Promise<PollResult<string>> {
   const { talos, address, name } = recovery;
   try {
     const members = await talos.etcdMembers(address);
@@ -82,19 +86,31 @@ async function running(recovery: Recovery): Promise<PollResult<string>> {
     return { waiting: `etcd has ${counted(members.length, 'member')}, but none of ${name}` };
   } catch (error) {
     if (!(error instanceof TalosError || error instanceof UnexpectedOutput)) throw error;
-    return recovering(recovery);
+    return recovering(recovery, hasFailedBefore);
   }
 }
 
-/** Only the state of the etcd service shows that the snapshot cannot be used. */
-async function recovering({ talos, address, name, clock, signal }: Recovery): Promise<PollResult<string>> {
-  const read = (): Promise<string> => talos.serviceState(address, 'etcd').catch(messageOf);
-  let state = await read();
-  // Every bootstrap takes the service through `Failed` for a moment.
-  if (state.startsWith('Failed')) state = await clock.delay(LOOK_EVERY, signal).then(read);
-  if (!state.startsWith('Failed')) return { waiting: `etcd is ${state}` };
+/**
+ * Only the state of etcd shows that the snapshot cannot be used.
+ * @param hasFailedBefore Talos 1.15 reports the failure of an earlier snapshot until it has restored this one.
+ */
+async function recovering(recovery: Recovery, hasFailedBefore: boolean): Promise<PollResult<string>> {
+  const { name, clock, signal } = recovery;
+  let state = await stateOf(recovery);
+  // Before Talos 1.15, every bootstrap takes the service through `Failed` for a moment.
+  if (state.phase === 'failed') state = await clock.delay(LOOK_EVERY, signal).then(() => stateOf(recovery));
+  if (state.phase !== 'failed' || hasFailedBefore) return { waiting: `etcd is ${state.reported}` };
   throw new PreconditionFailed({
-    message: `etcd cannot start from the snapshot on ${name} (${state}).`,
+    message: `etcd cannot start from the snapshot on ${name} (${state.reported}).`,
     remedy: `run ${proxOps('destroy')}\nThen run ${proxOps('rebuild')} with another snapshot`,
   });
+}
+
+function stateOf({ talos, address }: Recovery): Promise<EtcdState> {
+  const unknown = (error: unknown): EtcdState => ({
+    phase: 'preparing',
+    hasData: undefined,
+    reported: `in an unknown state: ${messageOf(error)}`,
+  });
+  return readEtcdState(talos, address).catch(unknown);
 }

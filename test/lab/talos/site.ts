@@ -46,6 +46,7 @@ export class Site {
     readonly directory: string,
     readonly talosctlPath: string,
     durations: Durations,
+    private readonly version: string,
   ) {
     const signal = this.over.signal;
     this.world = {
@@ -66,9 +67,9 @@ export class Site {
     this.fleet = new TalosFleet(this.world, { hypervisors, kubernetes, storage, images, talosctl: talosctlPath });
   }
 
-  static async open(durations: Durations = FASTEST): Promise<Site> {
+  static async open(durations: Durations = FASTEST, version = VERSION): Promise<Site> {
     const { talosctl } = await ensureTools(['talosctl']);
-    const site = new Site(mkdtempSync(join(tmpdir(), 'talos-test-')), talosctl, durations);
+    const site = new Site(mkdtempSync(join(tmpdir(), 'talos-test-')), talosctl, durations, version);
     await site.generate();
     return site;
   }
@@ -98,7 +99,7 @@ export class Site {
 
   /** Creates and starts a VM with a Talos disk. */
   start(name: string, last: number, options: Partial<Parameters<FakeHypervisors['create']>[0]> = {}): number {
-    const image = { schematic: this.schematic, version: VERSION };
+    const image = { schematic: this.schematic, version: this.version };
     return this.hypervisors.start(this.hypervisors.create({ name, address: this.address(last), image, ...options }));
   }
 

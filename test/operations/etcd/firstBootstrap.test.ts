@@ -7,13 +7,15 @@ const EMPTY = 'lstat /var/lib/etcd/member: no such file or directory';
 
 describe('the first bootstrap of etcd', () => {
   /** `usage` is the error for its data directory. */
-  type Answers = { service?: string | Error; usage?: string; hasVm?: boolean };
+  type Answers = { membership?: Record<string, string>[]; service?: string | Error; usage?: string; hasVm?: boolean };
 
   function guard(...answers: Answers[]): Promise<void> {
     const controlPlanes = answers.map((_, vmId) => ({ name: `c${vmId + 1}`, address: `${vmId}`, vmId }));
     const of = (id: string | number) => ({ service: 'Preparing', usage: EMPTY, hasVm: true, ...answers[Number(id)] });
     const machines: BootstrapClients = {
       talos: {
+        version: async (address) => (of(address).membership ? 'v1.15.0' : 'v1.14.9'),
+        specs: async (address) => of(address).membership ?? [],
         serviceState: async (address) => {
           const { service } = of(address);
           return service instanceof Error ? Promise.reject(service) : service;
@@ -42,6 +44,37 @@ describe('the first bootstrap of etcd', () => {
       await assert.rejects(guard({}, unknown), /c2 has not shown whether it has data/);
   });
 
+  it('begins again after a bootstrap that has stopped the service, and got no further', () =>
+    guard({ service: 'Finished: Bootstrap requested' }));
+
   it('says what the first control plane waits for', () =>
     assert.rejects(guard({ service: 'Waiting: Waiting for time sync' }), /c1 cannot start it yet .*time sync/));
+
+  describe('with Talos 1.15', () => {
+    const service = new TalosError('other', 'service "etcd" is not registered on any nodes');
+    const reports = (...membership: Record<string, string>[]): Answers => ({ service, membership });
+    const joining = reports({ phase: 'joining', error: 'error adding member: connection refused' });
+
+    it('begins when all control planes wait to join, although none lists the service', () =>
+      guard(joining, joining, {}));
+
+    it('does not take a missing service or directory for an empty disk', async () => {
+      for (const unknown of [reports(), reports({ phase: 'preparing' }), reports({ phase: 'of a later release' })])
+        await assert.rejects(guard(joining, unknown), /c2 has not shown whether it has data/);
+    });
+
+    it('is refused if a control plane has accepted a bootstrap, and still pulls the image of etcd', () =>
+      assert.rejects(guard(joining, { membership: [{ phase: 'member' }] }), /c2 already has the data of etcd/));
+
+    it('is refused if a control plane has been a learner, or still leaves', async () => {
+      for (const used of [{ phase: 'joining', memberID: 'a1' }, { phase: 'learner' }, { phase: 'leaving' }] as Record<
+        string,
+        string
+      >[])
+        await assert.rejects(guard(joining, reports(used)), /c2 already has the data of etcd/);
+    });
+
+    it('does not begin on a machine that has left, which Talos would refuse', () =>
+      assert.rejects(guard(reports({ phase: 'left' })), /c1 cannot start it yet .*until the next boot/));
+  });
 });

@@ -12,6 +12,9 @@ class Machine {
   readonly takes: Answer[] = [undefined];
   readonly runs: (Error | string[])[] = [['c1']];
   service = 'Running';
+  /** Talos 1.15 reports it. */
+  membership: Record<string, string> | undefined;
+  onRecover = (): void => undefined;
   uuid = 'of-c1';
 
   private next<T>(answers: T[]): T {
@@ -32,6 +35,7 @@ class Machine {
   }
 
   recoverEtcd(_address: string, snapshot: string): Promise<void> {
+    this.onRecover();
     return this.reply(`recover ${snapshot}`, this.takes);
   }
 
@@ -45,8 +49,16 @@ class Machine {
     return Promise.resolve(this.uuid);
   }
 
-  specs(): Promise<[]> {
-    return Promise.resolve([]);
+  specs(_address: string, kind: string): Promise<Record<string, string>[]> {
+    return Promise.resolve(kind === 'etcdmembershipstatuses' && this.membership ? [this.membership] : []);
+  }
+
+  version(): Promise<string> {
+    return Promise.resolve(this.membership ? 'v1.15.0' : 'v1.14.9');
+  }
+
+  usedBytes(): Promise<number> {
+    return Promise.reject(new Error('lstat /var/lib/etcd/member: no such file or directory'));
   }
 
   serviceState(): Promise<string> {
@@ -117,14 +129,30 @@ describe('restoring etcd from a snapshot', () => {
 
   it('reports the state of the etcd service if the snapshot is invalid', async () => {
     machine.runs.splice(0, 1, away);
-    machine.service = 'Failed: error recovering from the snapshot: invalid database';
+    machine.onRecover = () => void (machine.service = 'Failed: error recovering from the snapshot: invalid database');
     await stopped(/cannot start .*c1 \(Failed: .*invalid database/);
   });
 
   it('continues if the etcd service is Failed only for a moment', async () => {
     machine.runs.unshift(away);
-    machine.service = 'Failed: context canceled';
+    machine.onRecover = () => void (machine.service = 'Failed: context canceled');
     clock.after(1_000, () => void (machine.service = 'Running'));
+    await recover();
+    assert.match(lines.join('\n'), /etcd runs from the snapshot/);
+  });
+
+  const refused = { phase: 'joining', error: 'failed to recover etcd from the snapshot: invalid database' };
+
+  it('reports at once that Talos 1.15 cannot use the snapshot, although it lists no service', async () => {
+    machine.runs.splice(0, 1, away);
+    machine.membership = { phase: 'joining' };
+    machine.onRecover = () => void (machine.membership = refused);
+    await stopped(/cannot start .*c1 \(joining: .*invalid database/);
+  });
+
+  it('does not blame a second snapshot for the failure that Talos 1.15 still reports of the first', async () => {
+    machine.runs.unshift(away, away, away);
+    machine.membership = refused;
     await recover();
     assert.match(lines.join('\n'), /etcd runs from the snapshot/);
   });

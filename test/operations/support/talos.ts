@@ -93,10 +93,6 @@ export function talosOf(simulated: Simulated): TestTalos {
       const annotations = configVersion === undefined ? {} : { 'talos.dev/config-version': configVersion };
       return controlPlanes.isDefined(vm.name) ? STATIC_PODS.map((name) => ({ metadata: { name, annotations } })) : [];
     },
-    serviceState: async (address, service) => {
-      const state = await client.serviceState(address, service);
-      return talos.machine(address).member || state.startsWith('Finished') ? state : 'Preparing: Running pre state';
-    },
     etcdSnapshot: async (address, file) => {
       await client.etcdSnapshot(address, file);
       await writeFile(file, talos.snapshot);

@@ -7,6 +7,7 @@ import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { checkNewSettings } from '../oneNodeFirst';
 import type { Process } from '../process';
 import type { Any } from './apiServer';
+import { membershipStatuses, serviceState, usedBytes } from './etcdReports';
 import type { Vm } from './vm';
 import { ProxmoxTasks } from './proxmoxTasks';
 import type { Session } from './session';
@@ -197,8 +198,8 @@ function talosOf(world: World, process: Process): Talos {
     etcdForfeitLeadership: (address) => on(address, 'etcd forfeit-leadership', () => void etcd.at(address), write),
     etcdLeave: (address) => on(address, 'etcd leave', () => world.truth.leaveEtcd(process, address), write),
     etcdRemoveMember: (via, id) => on(via, `etcd remove-member ${id}`, () => etcd.remove(id), write),
-    serviceState: (address) =>
-      on(address, 'service etcd', (vm) => (outside.waits(vm) ? outside.serviceState : etcd.serviceState(address))),
+    serviceState: (address, service) => on(address, `service ${service}`, (vm) => serviceState(machines, vm, service)),
+    usedBytes: (address, directory) => on(address, 'usage', (vm) => usedBytes(machines, vm, directory)),
     restartKubelet: (address) =>
       on(
         address,
@@ -231,7 +232,10 @@ function talosOf(world: World, process: Process): Talos {
         write,
       ),
     kubeconfig: () => Promise.resolve(''),
-    specs: (address, kind) => on(address, `get ${kind}`, (vm) => specsOf(world, vm)[kind] ?? []),
+    specs: (address, kind) =>
+      on(address, `get ${kind}`, (vm) =>
+        kind === 'etcdmembershipstatuses' ? membershipStatuses(machines, vm) : (specsOf(world, vm)[kind] ?? []),
+      ),
     systemUuid: (address) => on(address, 'get systeminformation', ({ uuid }) => uuid, { insecure: true }),
     volumes: (address) => on(address, 'get volumes', (vm) => volumesOf(machines.hasDataDisk(vm))),
     downloadedBytes: (address) => on(address, 'usage', (vm) => vm.downloaded ?? 0),

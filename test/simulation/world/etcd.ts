@@ -138,7 +138,11 @@ export class Etcd {
     this.members = rest;
   }
 
-  serviceState(address: string): string {
-    return this.finished.has(address) ? 'Finished: Service finished successfully' : 'Running: Health check successful';
+  /** As in the EtcdMembershipStatus of Talos 1.15. */
+  phaseOf({ address, disk }: Omit<Place, 'name'>): 'joining' | 'learner' | 'member' | 'left' {
+    if (this.finished.has(address)) return 'left';
+    const own = this.members.find((member) => member.address === address);
+    if (own?.learner) return 'learner';
+    return own !== undefined || this.removed.has(disk) ? 'member' : 'joining';
   }
 }

@@ -29,6 +29,7 @@ describe('the etcd snapshot of a teardown', () => {
   function safeguard(talos: object = {}, request: Partial<SafeguardRequest> = {}, resources = WHOLE) {
     const healthy = {
       etcdStatus: async (address: string) => ({ raftAppliedIndex: address === controlPlanes[1]!.address ? 9 : 5 }),
+      version: async () => 'v1.13.0',
       serviceState: async () => 'Running',
       etcdSnapshot: async (_: string, file: string) =>
         writeFileSync(file, snapshotOf({ kubelets: { [`n${saves++}`]: 'v1.34.1' } })),

@@ -23,7 +23,10 @@ describe('a first build whose update has failed', () => {
       stateWithoutCli: () => Promise.resolve({ version: 3, deployment: { resources: [...identities, ...others] } }),
       configWithoutCli: () =>
         Promise.resolve({ 'prox-ops:proxmoxToken': { value: 'test@pve!test=00000000-0000-0000-0000-000000000000' } }),
-      talos: () => ({ serviceState: (address: string) => Promise.resolve(address === 'c2' ? 'Running' : 'Starting') }),
+      talos: () => ({
+        version: () => Promise.resolve('v1.13.0'),
+        serviceState: (address: string) => Promise.resolve(address === 'c2' ? 'Running' : 'Starting'),
+      }),
       proxmox: () => ({}),
     };
     const stack = { ports } as unknown as Stack;

@@ -4,6 +4,7 @@ import { timestamp } from '../resources/store.js';
 import type { Service } from '../services.js';
 import type { CallContext, Methods, Send, Guest } from '../context.js';
 import { SendQueue } from './send-queue.js';
+import { atLeast } from '../factory/version.js';
 import { notFound, unimplemented, unknown } from './status.js';
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
@@ -29,6 +30,8 @@ export const systemMethods: Methods = {
 
 function version({ boot }: Guest): object {
   const { version: tag, platform: name = 'nocloud' } = boot!.system;
+  // Before 1.13, maintenance mode has a server of its own, which tells only Omni.
+  if (!boot!.configuration && !atLeast(tag, 1, 13)) throw unimplemented('API is not implemented in maintenance mode');
   const info = { tag, sha: '', built: '', go_version: 'go1.26.2', os: 'linux', arch: 'amd64' };
   const features = boot!.configuration ? { features: { rbac: true } } : {};
   return { messages: [{ version: info, platform: { name, mode: name === 'metal' ? 'metal' : 'cloud' }, ...features }] };

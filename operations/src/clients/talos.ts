@@ -1,10 +1,12 @@
 import { statSync } from 'node:fs';
+import { isIPv6 } from 'node:net';
 import { stripVTControlCharacters } from 'node:util';
 import { messageOf, orUndefined } from '../runtime/errors.js';
 import { STANDARD_INPUT, startProgram, startWithPipe } from '../runtime/processes/startProgram.js';
 import { toolErrorLine } from '../runtime/processes/toolError.js';
 import { limited } from './answerSize.js';
 import type { KubeObject } from './kubernetesObjects.js';
+import { listInMaintenance, type MaintenanceKind, pullWithOlderApi } from './olderTalos.js';
 import { secretFile } from './secretFile.js';
 import { withSecretPipe } from './secretPipes.js';
 import { forTalosctl } from '../talosForm/documents.js';
@@ -42,6 +44,8 @@ export class TalosError extends Error {
 /** Go puts three frames around the reason why there is no connection. */
 const NO_CONNECTION =
   /rpc error: code = Unavailable desc = connection error: desc = "transport: (?:Error while dialing: )?([^"]+)"/g;
+/** Most nodes are older than talosctl, so this explains no failure. */
+const OLDER_NODE = /^WARNING: .* is older than client version .*$/gm;
 const QUICK = 15_000;
 const SLOW = 60_000;
 /** A connection that has stopped responding is replaced after this time. */
@@ -110,21 +114,20 @@ export class TalosCli {
 
   /** The same as `machineStatus` without a client certificate. Only machines in maintenance mode answer. */
   async maintenanceStatus(address: string): Promise<output.MachineStatus> {
-    const args = ['get', 'machinestatus', '-o', 'json', '--insecure', '--nodes', address];
-    return answered(output.parseMachineStatus(await this.spawn(args, QUICK)), address, 'machine status');
+    const text = await this.getInMaintenance(address, 'machinestatus');
+    return answered(output.parseMachineStatus(text), address, 'machine status');
   }
 
   /** The same as `specs`, for a machine in maintenance mode. */
-  async maintenanceSpecs(address: string, kind: string): Promise<Record<string, unknown>[]> {
-    return output.parseSpecs(await this.spawn(['get', kind, '-o', 'json', '--insecure', '--nodes', address], QUICK));
+  async maintenanceSpecs(address: string, kind: MaintenanceKind): Promise<Record<string, unknown>[]> {
+    return output.parseSpecs(await this.getInMaintenance(address, kind));
   }
 
   /** The SMBIOS UUID of a machine of this cluster, or of one in maintenance mode. Lower case. */
   async systemUuid(address: string): Promise<string> {
-    const args: ReadCommand = ['get', 'systeminformation', '-o', 'json'];
-    const text = await this.read(address, args, QUICK).catch((error: unknown) => {
+    const text = await this.get(address, 'systeminformation').catch((error: unknown) => {
       if (!(error instanceof TalosError) || error.trouble !== 'foreign') throw error;
-      return this.spawn([...args, '--insecure', '--nodes', address], QUICK);
+      return this.getInMaintenance(address, 'systeminformation');
     });
     const [found] = output.parseSpecs<{ uuid?: string } | undefined>(text);
     return answered(found?.uuid, address, 'UUID').toLowerCase();
@@ -289,7 +292,19 @@ export class TalosCli {
     seconds = INSTALL / 1000,
     signal?: AbortSignal,
   ): Promise<void> {
-    await this.write(address, ['image', 'pull', image, '--namespace', namespace], seconds * 1000, signal);
+    try {
+      await this.write(address, ['image', 'pull', image, '--namespace', namespace], seconds * 1000, signal);
+    } catch (error) {
+      if (!/Unimplemented.*machine\.ImageService/.test(messageOf(error))) throw error;
+      await directly(`pull of ${image}`, address, seconds * 1000, (endpoint, deadline) =>
+        pullWithOlderApi(
+          endpoint,
+          this.talosconfig,
+          { image, namespace },
+          AbortSignal.any([deadline, signal ?? deadline]),
+        ),
+      );
+    }
   }
 
   /**
@@ -307,7 +322,8 @@ export class TalosCli {
   async logs(address: string, source: string): Promise<string[]> {
     const container = source.includes('/') ? ['--kubernetes'] : [];
     const text = await this.read(address, ['logs', source, ...container, '--tail', '1000'], QUICK);
-    return stripVTControlCharacters(text)
+    // talosctl prints the escape character of a colour as four characters.
+    return stripVTControlCharacters(text.replaceAll('\\x1b[', '\x1b['))
       .split('\n')
       .map((line) => (line.startsWith(`${address}: `) ? line.slice(address.length + 2) : line));
   }
@@ -395,6 +411,15 @@ export class TalosCli {
     return this.read(address, ['get', kind, ...id, '-o', 'json'], QUICK);
   }
 
+  private async getInMaintenance(address: string, kind: MaintenanceKind): Promise<string> {
+    try {
+      return await this.spawn(['get', kind, '-o', 'json', '--insecure', '--nodes', address], QUICK);
+    } catch (error) {
+      if (!messageOf(error).includes('not implemented in maintenance mode')) throw error;
+      return directly(`request for ${kind}`, address, QUICK, (endpoint, end) => listInMaintenance(endpoint, kind, end));
+    }
+  }
+
   private read(address: string, args: ReadCommand, ...waiting: Waiting): Promise<string> {
     return this.run(address, args, ...waiting);
   }
@@ -441,11 +466,30 @@ export class TalosCli {
     if (failure) throw failure;
     if (code === 0) return stdout;
     // With a configuration that it refuses, Talos sends the differences, which may have secrets.
-    const text = stderr.replace(/\ndiff:.*/s, '').trim();
+    const text = stderr
+      .replace(/\ndiff:.*/s, '')
+      .replaceAll(OLDER_NODE, '')
+      .trim();
     // talosctl puts the node's address before each message of the installer.
     const own = `\n${text}`.replaceAll(`\n${targetOf(args)}: `, '\n');
     const reason = toolErrorLine(own).replace(NO_CONNECTION, '$1');
     throw new TalosError(classify(text), `${command}: ${reason || `exit code ${code}`}`);
+  }
+}
+
+/** Makes a request without talosctl, and fails as talosctl does. @param deadline in milliseconds. */
+async function directly<T>(
+  what: string,
+  address: string,
+  deadline: number,
+  request: (endpoint: string, signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const timeout = AbortSignal.timeout(deadline);
+  try {
+    return await request(`${isIPv6(address) ? `[${address}]` : address}:${TALOS_PORT}`, timeout);
+  } catch (error) {
+    const why = timeout.aborted ? `no answer within ${deadline / 1000} s` : toolErrorLine(messageOf(error));
+    throw new TalosError(why.startsWith('rpc error') ? classify(why) : 'unreachable', `${what} (${address}): ${why}`);
   }
 }
 

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Boot } from './context.js';
 import type { MachineConfiguration } from './configuration.js';
 import type { Affiliate } from './discovery.js';
-import { EtcdService } from './etcd/service.js';
+import { EtcdService, hasMembershipController } from './etcd/service.js';
 import { parseVersion } from './factory/version.js';
 import { KubeletProcess } from './kubelet.js';
 import { StaticPods } from './static-pods.js';
@@ -152,6 +152,13 @@ export class NodeServices {
     if (this.stopped) return;
     if (isDeepStrictEqual(before.v1alpha1.machine?.kubelet, next.v1alpha1.machine?.kubelet)) this.followConfiguration();
     else this.restartKubelet();
+    const { etcd, system } = this.boot;
+    const hasOtherEtcd = !isDeepStrictEqual(before.v1alpha1.cluster?.etcd, next.v1alpha1.cluster?.etcd);
+    // Talos 1.15 does not ask the other members first.
+    if (hasOtherEtcd && hasMembershipController(system.version) && etcd?.membership.phase === 'member') {
+      etcd.stop();
+      this.startEtcd(next);
+    }
     const ofNode = ({ kubelet, nodeLabels, nodeTaints }: MachineConfiguration) => [kubelet, nodeLabels, nodeTaints];
     if (this.kubelet === 'up' && !isDeepStrictEqual(ofNode(before), ofNode(next)))
       this.boot.fleet.kubernetes.kubeletUp(this.boot.machine());

@@ -133,19 +133,32 @@ function byName(configuration: string): Documents {
   return documents;
 }
 
-/** The part of a change that a running machine accepts: `after`, with the staged settings as they are in `before`. */
+/** The documents that take the place of `cluster.etcd`. */
+const OF_ETCD = /^Etcd(CA|Member)Config\b/;
+
+/**
+ * The part of a change that a running machine can try: `after`, with the staged settings and those of etcd as they are in
+ * `before`. Talos 1.15 would restart etcd for the trial, and again at its end: perhaps with an older etcd than its data then needs.
+ */
 export function withoutBootChanges(before: string, after: string): string {
-  const stagedPaths = riskyChanges(before, after).flatMap(({ staged }) => (staged ? [staged] : []));
-  if (stagedPaths.length === 0) return after;
+  const changes = riskyChanges(before, after);
+  const keepsEtcd = changes.some(({ name }) => name.startsWith('cluster.etcd.') || OF_ETCD.test(name));
+  const keptPaths = [
+    ...changes.flatMap(({ staged }) => (staged ? [staged] : [])),
+    ...(keepsEtcd ? [['cluster', 'etcd']] : []),
+  ];
+  if (keptPaths.length === 0) return after;
   // The encryption may move to or from a document. A mix would have it twice, or not at all.
-  if (stagedPaths.some(([, key]) => key === 'systemDiskEncryption')) return before;
-  const documents = parseAllDocuments(after, { customTags: exactTexts });
-  const [old, next] = [mainOf(parseAllDocuments(before)), mainOf(documents)];
-  for (const path of stagedPaths) {
+  if (keptPaths.some(([, key]) => key === 'systemDiskEncryption')) return before;
+  const [earlier = [], later = []] = [before, after].map((text) => parseAllDocuments(text, { customTags: exactTexts }));
+  const [old, next] = [mainOf(earlier), mainOf(later)];
+  for (const path of keptPaths) {
     if (old?.hasIn(path)) next?.setIn(path, old.getIn(path, true));
-    else next?.deleteIn(path);
+    else if (next?.hasIn(path)) next.deleteIn(path);
   }
-  return documents.map(String).join('');
+  const isKept = (document: Document): boolean => keepsEtcd && OF_ETCD.test(String(document.get('kind')));
+  const documents = [...later.filter((document) => !isKept(document)), ...earlier.filter(isKept)];
+  return documents.map((document, index) => document.toString(index > 0 ? { directives: true } : {})).join('');
 }
 
 function mainOf(documents: Document[]): Document | undefined {

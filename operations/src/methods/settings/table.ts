@@ -62,7 +62,7 @@ function growOrMove({ before, after }: is.ChangedValues): string {
 }
 
 /**
- * Every setting of Talos 1.10 to 1.14. One of 1.14 that has an older form is here in that form (talosForm/places.ts). The
+ * Every setting of Talos 1.10 to 1.15. A newer one that has an older form is here in that form (talosForm/places.ts). The
  * facts are from Talos' controllers and its guide "Edit Machine Configuration". The first row that has a changed setting,
  * and whose condition holds, decides.
  */
@@ -187,7 +187,7 @@ export const TABLE = {
     because: 'Talos reads it when it boots',
     settings: {
       machine: 'files env udev disks systemDiskEncryption baseRuntimeSpecOverrides',
-      'machine.features': 'rbac stableHostname apidCheckExtKeyUsage diskQuotaSupport',
+      'machine.features': 'rbac stableHostname apidCheckExtKeyUsage trustdCheckExtKeyUsage diskQuotaSupport',
     },
     staged: true,
   },
@@ -196,7 +196,10 @@ export const TABLE = {
     because: 'running services and pods keep what they have started with',
     settings: {
       '': 'debug',
+      // Talos 1.15 would restart etcd at once, so a trial leaves these out.
       'cluster.etcd': 'image extraArgs advertisedSubnets listenSubnets subnet',
+      EtcdCAConfig: 'acceptedCAs',
+      CPUPartitionConfig: 'init system podruntime kubepods taloscontainers virtualMachines',
       'machine.features': 'kubePrism imageCache',
       // A drain is not enough for these: the pods of DaemonSets would lose their name server.
       'machine.kubelet': 'nodeIP clusterDNS',
@@ -207,8 +210,8 @@ export const TABLE = {
       PCIDriverRebindConfig: 'targetDriver',
       RegistryAuthConfig: 'username password auth identityToken',
       CRICustomizationConfig: 'content',
-      KubePrismConfig: 'tlsServerName',
-      SecurityProfileConfig: 'workloadIsolation',
+      KubePrismConfig: 'tlsServerName readinessCheck',
+      SecurityProfileConfig: 'workloadIsolation selinuxCategories',
     },
   },
   logins: {
@@ -237,12 +240,18 @@ export const TABLE = {
       'machine.kubelet': 'registerWithFQDN skipNodeRegistration',
       LinkAliasConfig: 'selector',
       ImageVerificationConfig: 'rules',
+      KubeCredentialProviderConfig: 'configFiles',
+      StaticEndpointsConfig: 'addresses hostnames',
     },
   },
   firewall: {
     effect: 'unproven',
     because: 'the open connections of etcd and storage hide a closed port until the next boot',
-    settings: { NetworkDefaultActionConfig: 'ingress', NetworkRuleConfig: 'portSelector ingress' },
+    settings: {
+      NetworkDefaultActionConfig: 'ingress',
+      NetworkRuleConfig: 'portSelector ingress',
+      NetworkLinkIngressConfig: 'destinationAddresses',
+    },
   },
   extension: {
     effect: 'unproven',
@@ -266,6 +275,8 @@ export const TABLE = {
       'machine.kubelet.extraArgs': 'resolv-conf',
       'machine.kubelet.extraConfig': 'resolvConf cpuManagerPolicy',
       ResolverConfig: 'searchDomains',
+      // Below what the pods use, the kernel would kill them.
+      WorkloadResourceConfig: 'kubepods',
     },
   },
   evictingTaints: {
@@ -303,6 +314,8 @@ export const TABLE = {
       'cluster.externalCloudProvider': 'enabled manifests',
       KubeAPIServerConfig: 'startupProbes',
       KubeAuthenticationConfig: 'configuration',
+      KubeAuthenticationWebhookConfig: 'kubeconfig version cacheTTL',
+      KubeAuthorizerConfig: 'type webhook kubeconfig',
       KubeAggregatorCAConfig: 'acceptedCAs',
       KubeServiceAccountConfig: 'accepted',
     },
@@ -317,7 +330,8 @@ export const TABLE = {
       'cluster.proxy': 'disabled image mode extraArgs',
       'cluster.coreDNS': 'disabled image',
       KubeExternalManifestConfig: 'url headers',
-      KubeFlannelCNIConfig: 'backendType backendPort backendMTU backendExtraConfig resources',
+      KubeFlannelCNIConfig:
+        'backendType backendPort backendMTU backendExtraConfig resources kubeNetworkPoliciesArgs healthzPort',
       KubeProxyConfig: 'config resources',
     },
   },
@@ -327,7 +341,7 @@ export const TABLE = {
     settings: {
       ...NAME_SERVERS,
       'machine.network': 'hostname interfaces nameservers extraHostEntries kubespan',
-      'machine.features.hostDNS': 'resolveMemberNames',
+      'machine.features.hostDNS': 'resolveMemberNames logLevel',
       ...each('DHCPv4Config DHCPv6Config', 'routeMetric ignoreHostname ignoreRoutes clientIdentifier duidRaw'),
       LinkConfig: LINK,
       DummyLinkConfig: `${LINK} hardwareAddr`,
@@ -336,14 +350,16 @@ export const TABLE = {
         'vrf localASN routerID routeSource advertise multipath maxPaths installRoutes importRoutes neighbors',
       HTTPProbeConfig: 'interval failureThreshold url timeout',
       VLANConfig: `${LINK} vlanID vlanMode parent`,
+      MacVLANConfig: `${LINK} hardwareAddr mode parent`,
+      VXLANConfig: `${LINK} hardwareAddr id local group parent port learning`,
       BridgeConfig: `${LINK} hardwareAddr links stp vlan`,
       VRFConfig: `${LINK} hardwareAddr links table`,
       WireguardConfig: `${LINK} privateKey listenPort firewallMark peers`,
       BondConfig: `${LINK} hardwareAddr links bondMode miimon updelay downdelay useCarrier xmitHashPolicy arpInterval
         arpIpTargets nsIp6Targets arpValidate arpAllTargets lacpRate failOverMac adSelect adActorSysPrio adUserPortKey
         adLACPActive primaryReselect resendIGMP minLinks lpInterval packetsPerSlave numPeerNotif tlbLogicalLb
-        allSlavesActive peerNotifDelay missedMax`,
-      EthernetConfig: 'features rings channels wakeOnLan',
+        allSlavesActive peerNotifDelay missedMax primary`,
+      EthernetConfig: 'features rings channels wakeOnLan selector flowControl',
       Layer2VIPConfig: 'link',
       HCloudVIPConfig: 'link apiToken',
       BlackholeRouteConfig: 'metric',
@@ -376,15 +392,22 @@ export const TABLE = {
       TimeSyncConfig: 'enabled bootTimeout ntp ptp',
       ExtensionServiceConfig: 'configFiles environment',
       EventSinkConfig: 'endpoint',
-      KmsgLogConfig: 'url',
+      KmsgLogConfig: 'url extraTags',
       WatchdogTimerConfig: 'device timeout',
       OOMConfig: 'triggerExpression cgroupRankingExpression strictCgroupClassOrdering sampleInterval',
       ZswapConfig: 'maxPoolPercent shrinkerEnabled',
-      ...each('FilesystemTrimConfig FilesystemScrubConfig', 'interval'),
+      ...each('FilesystemScrubConfig DiskSMARTConfig', 'interval'),
+      FilesystemTrimConfig: 'interval chunkSize chunkDelay minLength',
+      InlineDataVolumeConfig: 'secret files',
+      SeccompProfileConfig: 'profile',
+      SecurityProfileConfig: 'ignoreCtrlAltDelete',
+      CPUScalingConfig: 'selector governor energyPerformancePreference minFrequencyKhz maxFrequencyKhz',
+      WorkloadResourceConfig: 'reserved taloscontainers virtualMachines',
       ...each('VolumeConfig UserVolumeConfig ExistingVolumeConfig', 'trim scrub'),
       EtcFileConfig: 'mode contents',
       DiscoveryServiceConfig: 'endpoint',
-      ContainerConfig: 'image entrypoint args workingDir runAs environment mounts security network resources dependsOn',
+      ContainerConfig: `image entrypoint args workingDir runAs environment mounts security network resources dependsOn
+        devices lifecycle`,
     },
   },
   unknown: { effect: 'unproven', because: 'prox-ops does not know when it takes effect', settings: {} },

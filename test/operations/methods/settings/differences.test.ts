@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { parseAllDocuments } from 'yaml';
 import {
   kubernetesImages,
   riskyChanges,
@@ -123,6 +124,17 @@ cluster: {apiServer: {extraArgs: {v: "2"}}}
       { machine: { udev: { rules: ['a'] }, sysctls: { a: '1' } } },
       { kind: 'HostnameConfig', auto: 'off' },
     ]);
+  });
+
+  it('can be tried without those of etcd, which Talos 1.15 would restart, in either form', () => {
+    const inMain = (value: number, more = ''): string => `cluster: {etcd: {extraArgs: {a: "${value}"}}}\n${more}`;
+    const inDocument = (value: number, more = ''): string =>
+      `cluster: {}\n${more}---\nkind: EtcdMemberConfig\nextraArgs: {a: "${value}"}\n`;
+    const sysctl = 'machine: {sysctls: {b: "1"}}\n';
+    const asWritten = (text: string): unknown[] => parseAllDocuments(text).map((document) => document.toJS());
+    for (const old of [inMain, inDocument])
+      for (const next of [inMain, inDocument])
+        assert.deepEqual(asWritten(withoutBootChanges(old(1), next(2, sysctl))), asWritten(old(1, sysctl)));
   });
 
   it('have the images of Kubernetes, also those of a patch', () => {

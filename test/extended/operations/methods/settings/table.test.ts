@@ -15,6 +15,7 @@ import {
   TABLE,
   type SettingRow,
 } from '../../../../../operations/src/methods/settings/table';
+import { FORMS } from '../../../../../operations/src/talosForm/places';
 import { ensureTools } from '../../../../../tools/index';
 import { SAMPLES } from '../../../../support/setting-samples';
 import { smallStack } from '../../../../support/small-stack';
@@ -25,6 +26,9 @@ interface Schema {
   enum?: string[];
   properties?: Record<string, Schema>;
 }
+
+/** Virtual machines inside a node. Without a row, a boot proves each change. */
+const OF_HYPERVISOR = /^(VirtualMachine(Profile)?|ContentLibrary|StoragePool)Config$/;
 
 /** The settings in the schema of the pinned talosctl that the table lacks. @param edit changes the schema first. */
 function withoutRow(edit = (text: string) => text): string[] {
@@ -42,8 +46,11 @@ function withoutRow(edit = (text: string) => text): string[] {
   const fieldsOf = (schema: Schema) => ($defs[schema.$ref?.split('/').at(-1) ?? ''] ?? schema).properties ?? {};
   const walk = (path: string[], schema: Schema): string[] => {
     const name = path.join('.');
-    if (rowsOf(name).length > 0) return [];
-    if (name !== '' && rowsBelow(name).length === 0) return [name];
+    const [kind = '', field = ''] = path;
+    const { fields: moved = {}, whole, knows } = FORMS[kind] ?? {};
+    const hasOlderForm = field in moved || (whole !== undefined && (knows?.split(' ').includes(field) ?? true));
+    if (rowsOf(name).length > 0 || hasOlderForm || OF_HYPERVISOR.test(kind)) return [];
+    if (name !== '' && rowsBelow(name).length === 0 && !(name in FORMS)) return [name];
     const fields = Object.entries(fieldsOf(schema)).filter(
       ([key]) => path.length > 1 || !/^(apiVersion|kind|name)$/.test(key),
     );
@@ -70,7 +77,7 @@ describe('the table of Talos settings', () => {
     assert.equal(
       [...new Set(staged)].sort().join(' ').replaceAll('machine.', ''),
       'baseRuntimeSpecOverrides disks env features.apidCheckExtKeyUsage features.diskQuotaSupport features.rbac ' +
-        'features.stableHostname files systemDiskEncryption type udev',
+        'features.stableHostname features.trustdCheckExtKeyUsage files systemDiskEncryption type udev',
     );
   });
 

@@ -27,6 +27,8 @@ interface Machine {
 }
 
 const LONGEST_QUOTE = 200;
+/** Seconds after its start in which a machine gets the time from a server that answers. */
+const SYNCS_WITHIN = 120;
 /** In the logs of Talos and of the kubelet, which escapes its quotes. */
 const FAILED_PULL = /failed to pull (?:and unpack )?image \\*"([^"\\]+)/;
 /** A lookup that gets no answer may outlast the timeout of talosctl. */
@@ -60,17 +62,27 @@ async function answerTo<T>(ask: () => Promise<T>): Promise<T | undefined> {
   return valueOf(await tryRead(ask));
 }
 
-/** Every machine lacks the time for the first seconds of its boot, so its time server is asked. */
+/**
+ * Every machine lacks the time for the first seconds of its boot, so its time server is asked. An answer proves little: that request
+ * is plain NTP to the first configured server, while the machine may use NTS, or the servers of DHCP.
+ */
 async function withoutTime(machine: Machine): Promise<UnmetCondition | undefined> {
-  const error = await machine.talos.clock(machine.address).then(() => undefined, messageOf);
-  if (error === undefined) return undefined;
-  return (
-    (await networkFault(machine, error)) ?? {
-      kind: 'no time',
-      message: `No time server answers the machine (${await serversOf(machine, 'timeservers', 'timeServers')}: ${reasonIn(error)}).`,
-      advice: `Check ${withNames('cluster.timeServers', error)}, and that cluster.gateway lets NTP (UDP port 123) through.`,
-    }
-  );
+  const { talos, address } = machine;
+  const error = await talos.clock(address).then(() => undefined, messageOf);
+  const hasWaited = async (): Promise<boolean> =>
+    parseFloat(await talos.readFile(address, '/proc/uptime')) > SYNCS_WITHIN;
+  if (error === undefined && !(await hasWaited())) return undefined;
+  const fault = await networkFault(machine, error ?? '');
+  if (fault) return fault;
+  const specs = await specsOf(machine, 'timeservers');
+  const [servers, usesNts] = [serversIn(specs, 'timeServers'), specs.some(({ useNTS }) => useNTS === true)];
+  const reason = error === undefined ? `the time is not synced${usesNts ? ' with NTS' : ''}` : reasonIn(error);
+  const protocols = `NTP (UDP port 123)${usesNts ? ' and NTS (TCP port 4460)' : ''}`;
+  return {
+    kind: 'no time',
+    message: `No time server answers the machine (${servers}: ${reason}).`,
+    advice: `Check ${withNames('cluster.timeServers', error ?? '')}, and that cluster.gateway lets ${protocols} through.`,
+  };
 }
 
 /** The log has the images and mirrors that the machine really uses. An application's image keeps no node from working. */
@@ -99,7 +111,7 @@ async function networkFault(machine: Machine, error: string): Promise<UnmetCondi
   if (!MAY_BE_LOOKUP.test(error) || !MAY_BE_LOOKUP.test((await lookupError(machine)) ?? '')) return undefined;
   return {
     kind: 'no name server',
-    message: `No name server answers the machine (${await serversOf(machine, 'resolvers', 'dnsServers')}).`,
+    message: `No name server answers the machine (${serversIn(await specsOf(machine, 'resolvers'), 'dnsServers')}).`,
     advice: 'Check cluster.nameservers, and that cluster.gateway lets DNS through.',
   };
 }
@@ -121,9 +133,12 @@ export async function lookupError({ talos, address }: Machine): Promise<string |
   return error?.includes('no such host') ? undefined : error;
 }
 
+async function specsOf({ talos, address }: Machine, resource: string): Promise<Record<string, unknown>[]> {
+  return (await answerTo(() => talos.specs(address, resource))) ?? [];
+}
+
 /** Those that the machine uses. They may come from DHCP or cloud-init. */
-async function serversOf({ talos, address }: Machine, resource: string, field: string): Promise<string> {
-  const specs = (await answerTo(() => talos.specs(address, resource))) ?? [];
+function serversIn(specs: Record<string, unknown>[], field: string): string {
   return named(specs.flatMap((spec) => (spec[field] ?? []) as string[])) || 'it does not say which';
 }
 

@@ -179,8 +179,7 @@ function talosOf(world: World, process: Process): Talos {
       return on(address, 'apply-config', apply, write);
     },
     logs: (address, source) => on(address, `logs ${source}`, (vm) => outside.logOf(vm, source)),
-    readFile: (address, path) =>
-      on(address, `read ${path}`, (vm) => (path === '/proc/cmdline' ? commandLineOf(world, vm) : outside.arpTable)),
+    readFile: (address, path) => on(address, `read ${path}`, (vm) => fileOf(world, vm, path)),
     clock: (address, server) =>
       on(address, 'time', (vm) => (outside.queryTime(vm, server), { server: 'ntp', machine: 0, reference: 0 })),
     maintenanceStatus: (address) => on(address, 'get machinestatus', statusOf, { insecure: true }),
@@ -257,6 +256,11 @@ function specsOf(
     ...((platform ?? kernelArgumentsOf(metadata.extraInfo).length > 0) && { extensionstatuses: [{ metadata }] }),
     ...(platform && { platformmetadatas: [{ platform }], securitystates: [{ bootedWithUKI: true }] }),
   };
+}
+
+function fileOf(world: World, vm: Vm, path: string): string {
+  if (path === '/proc/uptime') return `${(world.clock.now() - (vm.bootedAt ?? 0)) / 1000} 0`;
+  return path === '/proc/cmdline' ? commandLineOf(world, vm) : world.machines.outside.arpTable;
 }
 
 function kernelArgumentsOf(schematic = ''): string[] {

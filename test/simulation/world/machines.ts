@@ -119,6 +119,7 @@ export class Machines {
     vm.stage = 'booting';
     this.onBoot(vm);
     vm.bootId = `boot-${vm.generation}-${this.clock.now()}`;
+    vm.bootedAt = this.clock.now();
     vm.isUnplugged = !this.hasUplink(vm);
     this.takeLease(vm);
     this.later(vm, BOOTS, () => this.endBoot(vm));

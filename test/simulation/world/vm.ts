@@ -60,6 +60,7 @@ export interface Vm {
   /** The node that it was configured as. */
   node?: { name: string; role: 'controlplane' | 'worker'; satellite: boolean };
   bootId: string;
+  bootedAt?: number;
   /** Bytes of the images that it has pulled. */
   downloaded?: number;
   /** The version of its API server. Undefined: its pod shows none, so workers may get a release before it. */

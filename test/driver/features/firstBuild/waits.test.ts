@@ -46,6 +46,19 @@ describe('what a new machine lacks', () => {
     assert.match(await cause('time: no', {}), /Check cluster\.timeServers/);
   });
 
+  it('is the time if it stays without it, although a plain request for the time is answered', async () => {
+    const machine = (uptime: number, servers: object): object => ({
+      clock: async () => ({}),
+      readFile: async () => `${uptime}.25 3.10\n`,
+      specs: async (_: string, kind: string) => (kind === 'timeservers' ? [servers] : []),
+    });
+    const withNts = { timeServers: ['time.cloudflare.com'], useNTS: true };
+    assert.match(await cause('time: no', machine(600, withNts)), /time\.cloudflare\.com.*TCP port 4460/);
+    const ofDhcp = await cause('time: no', machine(600, { timeServers: ['192.0.2.123'] }));
+    assert.match(ofDhcp, /192\.0\.2\.123: the time is not synced.*\(UDP port 123\) through/);
+    assert.equal(await cause('time: no', machine(9, withNts)), '');
+  });
+
   it('is an image that Talos or the kubelet could not pull', async () => {
     const logs = (line: string): object => ({ logs: async () => [line] });
     const refused = 'retrying error: failed to pull image "a.io/etcd:v3": dial tcp 192.0.2.5:443: i/o timeout';

@@ -1,6 +1,7 @@
 import { exactTexts } from '@prox-ops/operations/runtime/exactTexts';
 import { stringify } from 'yaml';
-import { driversToSetUp, hasGpuDrivers, hasNvidia } from './conditions';
+import { patchesOf } from './bootConfiguration';
+import { driversToSetUp, hasGpuDrivers, hasNvidia, presentName } from './conditions';
 import { isPrivateExtension } from './images';
 import { sortedEntries } from '../reading/values';
 import type { NodeConfig, Slot, StackConfig, Variant } from '../schema';
@@ -57,8 +58,14 @@ export function getsGpuSetup(config: Talos, node: Node): boolean {
   return cardSource(node) === 'stack file' && hasGpuDrivers(variantExtensions(config, node.variant));
 }
 
-export function getsNvidiaSetup(config: Talos, node: Node): boolean {
-  return getsGpuSetup(config, node) && hasNvidia(driversToSetUp(variantExtensions(config, node.variant)));
+export function getsNvidiaSetup(config: Talos, node: Node & Parameters<typeof patchesOf>[1]): boolean {
+  if (!getsGpuSetup(config, node)) return false;
+  const extensions = variantExtensions(config, node.variant);
+  if (hasNvidia(driversToSetUp(extensions))) return true;
+  // With a former name next to another driver. A node that has the toolkit runs only if its patches load the modules.
+  const present = extensions.map(presentName);
+  const hasToolkit = present.some((name) => name.startsWith('siderolabs/nvidia-container-toolkit'));
+  return hasNvidia(present) && hasToolkit && !JSON.stringify(patchesOf(config, node)).includes('"name":"nvidia');
 }
 
 /**

@@ -300,6 +300,20 @@ describe('config: a fact that is written in two places', () => {
       assert.throws(() => withGpu('gpu', [`${MODULES}-production`, TOOLKIT], { pci: ['card'] }), /toolkit-production/);
     });
 
+    it('sets up a former name next to another driver, unless a node can already run without that', () => {
+      const both = ['siderolabs/amdgpu', 'siderolabs/nvidia-open-gpu-kernel-modules'];
+      const results = [
+        withGpu('gpu', [...both, TOOLKIT], { pci: ['card'] }),
+        withGpu('gpu', [...both, TOOLKIT], { pci: ['card'], patches: LOADS }),
+        withGpu('gpu', both, { pci: ['card'] }),
+      ].map((config) => [failures(config), isSetUp(config)[1]]);
+      assert.deepEqual(results, [
+        ['', true],
+        ['', false],
+        ['', false],
+      ]);
+    });
+
     it('changes no node whose patches set up its card', () => {
       for (const config of [
         withGpu('own', [MODULES, TOOLKIT], { pci: ['card'], patches: LOADS }),

@@ -3,6 +3,7 @@ import { grouped, type Problem } from '../problem';
 import type { StackConfig } from '../schema';
 import { masqueradingRule } from './ciliumMasquerading';
 import { ciliumDisagreements, faultyCiliumRelease } from './ciliumValues';
+import { ignoredContainerdSections } from './containerd';
 import { disksByName, twoInstallDisks } from './disks';
 import { foreignDnsAddress, wrongNameServers, searchDomainOfDhcp } from './dns';
 import { waitingExtensions } from './extensions';
@@ -41,6 +42,7 @@ export function failuresOf(
   const values = cilium ? undefined : ciliumValues(config, directory);
   const rules: ((machine: PatchedMachine, all: PatchedMachine[]) => Iterable<Problem>)[] = [
     refusedFiles,
+    ignoredContainerdSections,
     waitingExtensions,
     missingOptions,
     quotedKubeletSettings,

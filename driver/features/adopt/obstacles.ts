@@ -1,6 +1,10 @@
+import { X509Certificate } from 'node:crypto';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { counted, named } from '@prox-ops/operations/runtime/words';
+import { mainDocument } from '@prox-ops/operations/talosForm/mainDocument';
 import semver from 'semver';
 import { isGoodForQuorum } from '../../../config/nodes/conditions';
+import { valueAt } from '../../../config/reading/values';
 import { isSupportedKubernetes } from '../../../config/releases/versions';
 import { dnsLabel } from '../../../config/shapes/scalars';
 import type { LiveNode } from './liveCluster';
@@ -26,11 +30,18 @@ export function obstaclesOf(nodes: Node[]): string[] {
     !isGoodForQuorum(controlPlanes) &&
       `The cluster has ${counted(controlPlanes, 'control plane')}, but etcd needs an odd number to keep a majority. Add or remove one with talosctl first.`,
     ...new Set(nodes.map(unsupportedRelease)),
+    nodes.some(hasPostQuantumCa) &&
+      "prox-ops could configure no new node, because Pulumi's provider for Talos cannot use the cluster's post-quantum CA. Replace that CA first: talosctl rotate-ca --with-pqc=false --kubernetes=false --dry-run=false",
     byRelease.size > 2 &&
       `The nodes run Talos ${named([...byRelease.keys()])}, but a stack has at most two releases. Upgrade the oldest nodes first.`,
     ...[...byRelease.values()].flatMap(otherKubelets),
   ];
   return obstacles.filter((one) => one !== false);
+}
+
+function hasPostQuantumCa({ documents = [] }: Node): boolean {
+  const pem = Buffer.from(String(valueAt(mainDocument(documents), ['machine', 'ca', 'crt'])), 'base64');
+  return orUndefined(() => new X509Certificate(pem).publicKey.asymmetricKeyType)?.startsWith('ml-dsa') === true;
 }
 
 function unsupportedRelease({ talos, kubernetes }: Node): string | false {

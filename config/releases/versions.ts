@@ -4,7 +4,7 @@ import semver from 'semver';
 export const OLDEST_TALOS = 'v1.10.0';
 
 /** The newest minor release that prox-ops is tested with. The table below also has the next one, from its pre-releases. */
-export const TESTED_TALOS = '1.14';
+export const TESTED_TALOS = '1.15';
 
 /**
  * By Talos minor version: the first and last Kubernetes minor version that it supports (Talos' support matrix), and the
@@ -17,6 +17,7 @@ const TALOS: Record<string, { kubernetes: [number, number]; etcd: string }> = {
   '1.13': { kubernetes: [31, 36], etcd: '3.6' },
   '1.14': { kubernetes: [32, 37], etcd: '3.7' },
   '1.15': { kubernetes: [33, 38], etcd: '3.7' },
+  '1.16': { kubernetes: [34, 39], etcd: '3.7' },
 };
 
 /** Like `3.6`. Undefined for an unknown Talos release, which no valid stack file has. */

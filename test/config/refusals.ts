@@ -181,7 +181,7 @@ export const REFUSALS: Record<string, string> = {
   'talos-too-old':
     'line 16, prox-ops:releases.a.talos: expected Talos v1.10.0 or newer, which has installer images for Proxmox, found v1.9.6',
   'talos-unknown':
-    'line 16, prox-ops:releases.a.talos: expected a Talos release from v1.10 to v1.15, or an update of prox-ops that knows this one, found v1.99.0',
+    'line 16, prox-ops:releases.a.talos: expected a Talos release from v1.10 to v1.16, or an update of prox-ops that knows this one, found v1.99.0',
   'template-slots-overlap':
     'line 13, prox-ops:proxmox.templateIds: The templates that start at 9000 and at 9001 would get the same VM ids. Choose numbers at least 2 apart: each host needs two.',
   'token-elsewhere':

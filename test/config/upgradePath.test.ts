@@ -45,8 +45,8 @@ describe('the upgrade path', () => {
   });
 
   it('proposes no unknown release', () => {
-    assert.deepEqual(words(nextTalos({ talos: 'v1.15.0', kubernetes: 'v1.36.0' })), ['v1.15.x']);
-    assert.deepEqual(words(nextKubernetes({ talos: 'v1.15.0', kubernetes: 'v1.38.0' })), ['v1.38.x']);
+    assert.deepEqual(words(nextTalos({ talos: 'v1.16.0', kubernetes: 'v1.36.0' })), ['v1.16.x']);
+    assert.deepEqual(words(nextKubernetes({ talos: 'v1.16.0', kubernetes: 'v1.39.0' })), ['v1.39.x']);
   });
 
   it('refuses to skip a minor release or the first release of a major one', () => {

@@ -36,6 +36,7 @@ import { hostFindingsOfDrain, hostFindingsOfRun } from './hosts';
 import { kubeletRestarts } from './kubeletRestarts';
 import { leftDiskFindings } from './leftDisks';
 import { planPorts } from '../ports';
+import { nfsClientFindings } from './nfsClient';
 import { previousDiskFindings, previousReleaseFindings } from './previousRelease';
 import { missingPrivileges, neededPrivileges } from '../privileges';
 import { removedVolumes } from './removedVolumes';
@@ -136,6 +137,11 @@ export const RULES: DriverRule[] = [
     passedBy: ['rollback'],
     find: ({ snapshot, config, nodes }) =>
       'etcd' in snapshot && 'value' in snapshot.etcd ? etcdPathFindings(snapshot.etcd.value, config, nodes) : [],
+  },
+  {
+    concerns: isDrained,
+    passedBy: ['rollback', 'unfinished node'],
+    find: ({ config, nodes, live }) => (live ? nfsClientFindings(config, nodes, live) : []),
   },
   {
     concerns: isDrained,

@@ -373,7 +373,7 @@ Resolver: { nameservers: [{ address: 192.0.2.53 }] }`);
   });
 
   it('a newer Talos is untested, and an unknown one asks for an update', () => {
-    assert.deepEqual(failures([], 'v1.15.0'), ['never: v1.15.0']);
-    assert.match(inspectConfig(stack([], 'v1.16.0')).problems[0]?.expected ?? '', /update of prox-ops/);
+    assert.deepEqual(failures([], 'v1.16.0'), ['never: v1.16.0']);
+    assert.match(inspectConfig(stack([], 'v1.17.0')).problems[0]?.expected ?? '', /update of prox-ops/);
   });
 });

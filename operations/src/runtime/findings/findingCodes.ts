@@ -71,6 +71,7 @@ export const BLOCKER_CODES = {
   'host-drained': 'A host is drained, and its nodes must return to service first.',
   'host-unavailable': 'Proxmox cannot reach or manage the host of a node.',
   'kernel-argument-ignored': 'After an upgrade in place, GRUB would boot without a kernel argument of the image.',
+  'kernel-module-missing': 'The new Talos would not load a kernel module that pods need.',
   'kubelet-silent': 'The kubelet of a node does not report, but its machine may still write to volumes.',
   'kubelet-too-new': 'A kubelet would be newer than an API server.',
   'kubelet-too-old': 'A kubelet would be too many minor releases older than an API server.',

@@ -49,6 +49,27 @@ export function serverAddresses(pod: Pod, cluster: Pick<Cluster, 'claims' | 'vol
   return [...(pod.spec?.volumes ?? []), ...boundVolumes(pod, cluster)].flatMap(addressesOf);
 }
 
+export function mountsNfs(pod: Pod, cluster: Pick<Cluster, 'claims' | 'volumes'>): boolean {
+  const bound = boundVolumes(pod, cluster);
+  const isNfs = ({
+    nfs,
+    csi,
+  }: {
+    nfs?: object;
+    csi?: { driver: string; fsType?: string; volumeAttributes?: Record<string, string> };
+  }): boolean =>
+    nfs !== undefined ||
+    [csi?.driver, csi?.fsType, csi?.volumeAttributes?.['node_attach_driver']].join().includes('nfs');
+  // Longhorn shares a volume between nodes over NFS, unless it is the disk of a VM.
+  const isShared = bound.some(
+    ({ csi, accessModes }) =>
+      csi?.driver === 'driver.longhorn.io' &&
+      accessModes?.includes('ReadWriteMany') &&
+      csi.volumeAttributes?.['migratable'] !== 'true',
+  );
+  return isShared || [...(pod.spec?.volumes ?? []), ...bound].some(isNfs);
+}
+
 function boundVolumes(pod: Pod, cluster: Pick<Cluster, 'claims' | 'volumes'>): NonNullable<Volume['spec']>[] {
   return boundClaims(pod, cluster.claims).flatMap(
     ({ spec }) => withName(cluster.volumes, spec?.volumeName)[0]?.spec ?? [],

@@ -35,7 +35,7 @@ tools:
   # renovate: datasource=go depName=github.com/pulumi/pulumi/pkg/v3
   pulumi: v3.281.0
   # renovate: datasource=go depName=github.com/siderolabs/talos
-  talosctl: v1.13.0
+  talosctl: v1.15.0
   # renovate: datasource=go depName=go.etcd.io/etcd/server/v3
   etcd: v3.7.5
   # API server, controller manager, scheduler and kubectl: one release.

@@ -53,7 +53,7 @@ describe('pinned versions', () => {
       assert.equal(tools[name].version, pins().tools.kubernetes);
     for (const name of ['pulumi', 'talosctl', 'etcd', 'kwok', 'versitygw', 'actionlint'] as const)
       assert.equal(tools[name].version, pins().tools[name]);
-    assert.deepEqual(tools.talosctl.accepts, { from: 'v1.13.0', below: '1.14.0' });
+    assert.deepEqual(tools.talosctl.accepts, { from: 'v1.15.0', below: '1.16.0' });
   });
 
   it('keep the engine at least as new as its SDK in package.json', () => {

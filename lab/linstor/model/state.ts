@@ -118,7 +118,7 @@ export interface Replica {
   createdAt: number;
   nodeId: number;
   /** Flags of the DRBD layer. They are outdated at times: a replica that got a disk is still DISKLESS here. */
-  layerFlags: ('DISKLESS' | 'INITIALIZED')[];
+  layerFlags: ('DISKLESS' | 'INITIALIZED' | 'CLIENT')[];
   /** Outdated: complete, but old. It becomes Inconsistent when its sync starts. */
   disk: 'UpToDate' | 'Outdated' | 'Inconsistent' | 'Diskless';
   /** KiB that must still sync, as of `sync.from`, and the total of this sync. */

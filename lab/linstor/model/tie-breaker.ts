@@ -38,8 +38,10 @@ export function wantsTieBreaker(model: ReplicaStore, definition: Definition): bo
   if (enabled?.toLowerCase() !== 'true') return false;
   const active = sorted(definition.replicas).filter(isActive);
   const diskful = active.filter((replica) => !isDiskless(replica)).length;
-  const clients = active.filter((replica) => isDiskless(replica) && !replica.flags.has('TIE_BREAKER')).length;
-  return diskful >= 2 && diskful % 2 === 0 && clients === 0;
+  const witnesses = active.filter(
+    (replica) => isDiskless(replica) && !replica.flags.has('TIE_BREAKER') && !replica.layerFlags.includes('CLIENT'),
+  );
+  return diskful >= 2 && diskful % 2 === 0 && witnesses.length === 0;
 }
 
 function createTieBreaker(model: ReplicaStore, replies: Replies, definition: Definition): Replica | undefined {

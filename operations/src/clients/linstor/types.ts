@@ -35,7 +35,7 @@ export interface LinstorVolume {
 export interface LinstorLayer {
   type: string;
   children?: LinstorLayer[];
-  drbd?: { connections?: Record<string, { connected?: boolean; message?: string }> };
+  drbd?: { flags?: string[]; connections?: Record<string, { connected?: boolean; message?: string }> };
 }
 
 export interface LinstorResource {
@@ -77,8 +77,13 @@ export interface LinstorSnapshot {
 
 export interface LinstorGroup {
   name: string;
-  /** `replicas_on_different` has properties of nodes, like a zone. */
-  select_filter?: { place_count?: number; storage_pool_list?: string[]; replicas_on_different?: string[] };
+  /** `replicas_on_same` and `replicas_on_different` have properties of nodes, like a zone, each also as `KEY=VALUE`. */
+  select_filter?: {
+    place_count?: number;
+    storage_pool_list?: string[];
+    replicas_on_same?: string[];
+    replicas_on_different?: string[];
+  };
   props?: Record<string, string>;
 }
 

@@ -8,6 +8,7 @@ import {
   findNamed,
   replicaHasData,
   hasFlag,
+  hasVote,
   isAmongNames,
   isDiskful,
   isDrbd,
@@ -289,7 +290,7 @@ export class LinstorSystem implements StorageSystem {
     const { nodes, resources, definitions } = this.view;
     const quorum = findNamed(definitions, replica.name)?.props?.[QUORUM] ?? 'off';
     if (quorum === 'off' || !isDrbd(replica)) return [];
-    const peers = peersOf(resources, replica);
+    const peers = peersOf(resources, replica).filter(hasVote);
     const online = peers.filter(({ node_name: name }) => !isAmongNames(name, others) && isOnline(nodes, name));
     const total = 1 + peers.filter(isDiskful).length;
     const good = online.filter((peer) => isDiskful(peer) && isUpToDate(peer)).length;

@@ -84,12 +84,14 @@ function placeOne(view: LinstorView, replica: LinstorResource, rooms: Room[], pl
   if (!isDrbd(replica)) return ['not replicated by DRBD, so LINSTOR cannot move it'];
   const taken = [...others, ...placed].filter(({ name }) => name === replica.name).map((copy) => copy.node_name);
   const open = rooms.filter((room) => isInPoolOf(group, room) && !isAmongNames(room.node, taken));
-  const differing = group.select_filter?.replicas_on_different ?? [];
-  const fits = open
-    .filter((room) => differing.every((key) => differsIn(key, room.node, taken, view)))
+  const { replicas_on_same: matching = [], replicas_on_different: differing = [] } = group.select_filter ?? {};
+  const alike = open.filter((room) => matching.every((rule) => matchesIn(rule, room.node, taken, view)));
+  const fits = alike
+    .filter((room) => differing.every((rule) => differsIn(rule, room.node, taken, view)))
     .sort((a, b) => b.bytes - a.bytes)[0];
   const size = sizeOf(replica);
   if (open.length === 0) return ['no other node may take a replica'];
+  if (alike.length === 0) return [`its replicas must match in ${matching.join(' and ')}, which no other node does`];
   if (!fits) return [`its replicas must differ in ${differing.join(' and ')}, which no other node does`];
   if (fits.bytes < size)
     return [`needs ${gib(size)}, the emptiest pool (${fits.pool} on ${fits.node}) has ${gib(fits.bytes)}`];
@@ -103,10 +105,28 @@ function isInPoolOf(group: LinstorGroup | undefined, { pool }: Room): boolean {
   return wanted.length === 0 || isAmongNames(pool, wanted);
 }
 
-/** A node without the property fits. */
-function differsIn(key: string, node: string, others: readonly string[], { nodes }: LinstorView): boolean {
+/** The node must have the property. @param rule its key, or `KEY=VALUE` for the only value that is allowed. */
+function matchesIn(rule: string, node: string, others: readonly string[], view: LinstorView): boolean {
+  const { own, compared } = valuesOf(rule, node, others, view);
+  return own !== undefined && compared.every((value) => value === own);
+}
+
+/** A node without the property fits. @param rule its key, or `KEY=VALUE` for a value that is forbidden. */
+function differsIn(rule: string, node: string, others: readonly string[], view: LinstorView): boolean {
+  const { own, compared } = valuesOf(rule, node, others, view);
+  return own === undefined || !compared.includes(own);
+}
+
+/** The node's value of a property, and the value that the rule names, or else those of the other nodes. */
+function valuesOf(
+  rule: string,
+  node: string,
+  others: readonly string[],
+  { nodes }: LinstorView,
+): { own: string | undefined; compared: string[] } {
+  const [key = '', named] = rule.split(/=(.*)/);
   const valueOn = (name: string): string | undefined => findNamed(nodes, name)?.props?.[key];
-  return valueOn(node) === undefined || others.every((other) => valueOn(other) !== valueOn(node));
+  return { own: valueOn(node), compared: named === undefined ? others.flatMap((one) => valueOn(one) ?? []) : [named] };
 }
 
 /** The nodes on which LINSTOR may place a replica of the resource, also those that have one or lack the space. */

@@ -3,7 +3,7 @@ import { symptom } from '../../cluster/check.js';
 import type { Finding } from '../../runtime/findings/finding.js';
 import { counted } from '../../runtime/words.js';
 import { groupOf, inheritedProperty, wantedPlaces, type LinstorView } from './placement.js';
-import { findNamed, hasFlag, isAmongNames, isDiskful, isDrbd, isLeftover, isOpen, sameName } from './rules.js';
+import { findNamed, hasFlag, hasVote, isAmongNames, isDiskful, isDrbd, isLeftover, isOpen, sameName } from './rules.js';
 import { isDamaged, snapshotName, WAY_OUT_OF_DAMAGE } from './snapshots.js';
 
 /* What protects the data besides its present replicas. LINSTOR reports none of this as a fault. */
@@ -56,7 +56,7 @@ function missingTieBreaker(view: LinstorView, definition: LinstorDefinition, nod
 
 function missingReplicas(view: LinstorView, { name: resource, resource_group_name }: LinstorDefinition): Finding[] {
   const group = resource_group_name ?? DEFAULT_GROUP;
-  const count = votersOf(view, resource).filter(isDiskful).length;
+  const count = activeOf(view, resource).filter(isDiskful).length;
   const wanted = wantedPlaces(view, resource) ?? 0;
   if (count === 0 || count >= wanted || sameName(group, DEFAULT_GROUP)) return [];
   const repair = `Create the missing ones: linstor resource-group adjust ${group}`;
@@ -65,7 +65,7 @@ function missingReplicas(view: LinstorView, { name: resource, resource_group_nam
 
 /**
  * The nodes that could take the tie breaker of a resource that lacks one. LINSTOR wants one for an even number of
- * replicas without a diskless peer, unless the user has switched it off.
+ * replicas without a diskless peer that votes, unless the user has switched it off.
  */
 export function placesForTieBreaker(
   view: LinstorView,
@@ -75,12 +75,13 @@ export function placesForTieBreaker(
   const is = (key: string, value: string): boolean => inheritedProperty(view, definition, key)?.toLowerCase() === value;
   const isOwnChoice = is('Internal/Drbd/QuorumSetBy', 'user') || is('DrbdOptions/auto-quorum', 'disabled');
   if (!is(TIE_BREAKERS, 'true') || (isOwnChoice && !is(QUORUM, 'majority'))) return [];
-  const voters = votersOf(view, definition.name);
+  const active = activeOf(view, definition.name);
+  const voters = active.filter(hasVote);
   if (voters.length === 0 || voters.length % 2 === 1 || !voters.every(isDiskful)) return [];
-  return nodes.filter((node) => isOpen(node) && !voters.some((voter) => sameName(voter.node_name, node.name)));
+  return nodes.filter((node) => isOpen(node) && !active.some((one) => sameName(one.node_name, node.name)));
 }
 
-function votersOf({ resources }: LinstorView, resource: string): LinstorResource[] {
+function activeOf({ resources }: LinstorView, resource: string): LinstorResource[] {
   return resources.filter((one) => sameName(one.name, resource) && isDrbd(one) && !hasFlag(one, 'DELETE', 'INACTIVE'));
 }
 

@@ -67,6 +67,11 @@ export function isDrbd(resource: LinstorResource): boolean {
   return drbdLayer(resource.layer_object) !== undefined;
 }
 
+/** Since LINSTOR 1.34, a diskless peer may be only a client, which does not count for DRBD's quorum. */
+export function hasVote(resource: LinstorResource): boolean {
+  return isDiskful(resource) || drbdLayer(resource.layer_object)?.drbd?.flags?.includes('CLIENT') !== true;
+}
+
 function drbdLayer(layer: LinstorLayer | undefined): LinstorLayer | undefined {
   if (layer === undefined || layer.type === 'DRBD' || layer.drbd !== undefined) return layer;
   return layer.children?.map(drbdLayer).find((found) => found !== undefined);

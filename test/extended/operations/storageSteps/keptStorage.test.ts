@@ -207,6 +207,14 @@ describe('a node whose data disk outlives its VM', () => {
       await w1.leave('turn');
     });
 
+    it('does not count on the vote of a diskless client', async () => {
+      const { cluster } = world.linstor.model;
+      cluster.definition('pvc-1')!.props['DrbdOptions/Resource/quorum'] = 'majority';
+      world.linstor.replica('pvc-1', 'w3', 0, { flags: ['DISKLESS'] });
+      cluster.replica('pvc-1', 'w3')!.layerFlags.push('CLIENT');
+      await w1.refuses('turn', 'linstor-quorum-lost', /1 of its 2/);
+    });
+
     it('is evacuated if its pool is a directory on the system disk, also after an interrupted reboot', async () => {
       const pools = world.linstor.pools.bind(world.linstor);
       const props = { 'StorDriver/StorPoolName': '/var/lib/piraeus-datastore/pool1' };

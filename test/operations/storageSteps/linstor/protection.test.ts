@@ -1,11 +1,15 @@
 import assert from 'node:assert/strict';
 import { storageCheck } from '../../../../operations/src/checks/storage';
+import { readView } from '../../../../operations/src/storage/linstor/placement';
+import { placesForTieBreaker } from '../../../../operations/src/storage/linstor/protection';
 import type { LinstorWorld } from '../../../simulation/world/linstor';
 import { expectStepError } from '../../support/expectStepError';
 import { change, preflight } from '../../support/preflight';
 import { World } from '../../support/world';
 import { contextOf } from '../../checks/context';
 import { NodeSteps } from '../../storage/nodeSteps';
+
+const ZONE = 'Aux/zone';
 
 describe("what protects LINSTOR's data, on three workers", () => {
   let world: World;
@@ -67,6 +71,36 @@ describe("what protects LINSTOR's data, on three workers", () => {
       "resource mail has no tie breaker, so DRBD's quorum is off",
     ]);
   });
+
+  it('lacks a tie breaker next to a diskless client, which has no vote and cannot take one', async () => {
+    const view = await readView(world.linstor);
+    const mail = view.definitions.find(({ name }) => name === 'mail')!;
+    const nodes = [...view.nodes, { ...view.nodes[0]!, name: 'w4' }];
+    const places = (): string[] => placesForTieBreaker(view, mail, nodes).map(({ name }) => name);
+    const diskless = view.resources.find(({ name, node_name: node }) => name === 'mail' && node === 'w1')!;
+    diskless.flags = ['DISKLESS', 'DRBD_DISKLESS'];
+    assert.deepEqual(places(), []);
+    diskless.layer_object!.drbd!.flags = ['DISKLESS', 'CLIENT'];
+    assert.deepEqual(places(), ['w4']);
+  });
+
+  for (const [filter, zones, refusal] of [
+    [{ replicas_on_same: [ZONE] }, 'a a b', /photos.*must match in Aux\/zone/],
+    [{ replicas_on_same: [ZONE] }, 'a a', /photos.*must match/],
+    [{ replicas_on_same: [ZONE] }, 'b a a', undefined],
+    [{ replicas_on_same: [`${ZONE}=a`] }, 'a a b', /photos.*must match in Aux\/zone=a/],
+    [{ replicas_on_different: [`${ZONE}=b`] }, 'a c b', /photos.*must differ/],
+  ] as const)
+    it(`${refusal ? 'blocks' : 'allows'} a replacement with ${JSON.stringify(filter)} and the zones ${zones}`, async () => {
+      const { cluster } = linstor.model;
+      for (const [index, zone] of zones.split(' ').entries()) cluster.node(`w${index + 1}`)!.props[ZONE] = zone;
+      Object.assign(cluster.definition('photos')!.group.filter, filter);
+      linstor.update();
+      const found = (await preflight(world, [change(world, 'w1')])).filter(
+        ({ severity, code }) => severity === 'blocker' && code?.startsWith('linstor'),
+      );
+      assert.match(found.map(({ message }) => message).join(), refusal ?? /^$/);
+    });
 
   it('needs no tie breaker if the user has switched the quorum off, or no node may have one', async () => {
     forget('mail', 'w1');

@@ -163,6 +163,8 @@ describe('health checks', () => {
       assert.equal(await look('longhorn'), 'fail: Longhorn volume pvc-1 is degraded: 40 %');
       status.robustness = 'healthy';
       assert.equal(await look('longhorn'), 'pass: 1 volume');
+      world.kubernetes.put(`${longhorn}/volumes/pvc-2`, { status: { state: 'attaching', robustness: 'unknown' } });
+      assert.equal(await look('longhorn'), 'fail: Longhorn volume pvc-2 is still attaching');
     });
 
     it('fails if a CSI pod is not Ready', async () => {

@@ -62,13 +62,13 @@ export function usedIn(objects: Pick<LonghornObjects, 'volumes' | 'engines' | 'r
   const { volumes, engines, replicas } = objects;
   return volumes
     .filter((volume) => isVolumeInUse(volume) || volume.status?.robustness === 'faulted')
-    .map(({ metadata: { name }, spec, status: { robustness = 'unknown' } = {} }) => ({
+    .map(({ metadata: { name }, spec, status: { robustness = 'unknown', state } = {} }) => ({
       name,
       robustness,
       missing:
         (spec?.numberOfReplicas ?? 0) -
         replicas.filter((one) => volumeOf(one) === name && isHealthyReplica(one)).length,
-      state: `${robustness}${percent(progressOf(engines, name))}`,
+      state: `${robustness === 'unknown' && state === 'attaching' ? 'still attaching' : robustness}${percent(progressOf(engines, name))}`,
       rebuilt: progressOf(engines, name) ?? 0,
     }));
 }

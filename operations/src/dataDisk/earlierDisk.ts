@@ -2,16 +2,27 @@ import { diskHolderName } from '../clients/diskSlots.js';
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { assertIdIsAllowed, isIdFree } from '../clients/proxmox/ids.js';
 import { tagsIn } from '../clients/proxmox/options.js';
-import { type GuestConfig, type GuestPlace, guestPath, readConfig } from '../clients/proxmox/reads.js';
+import { type GuestConfig, guestPath, readConfig } from '../clients/proxmox/reads.js';
 import { ProxmoxError } from '../clients/proxmox/request.js';
 import { isProvenMissing, readStorageEntries, storageOfVolume, volumeExists } from '../clients/proxmox/volumes.js';
-import { PreconditionFailed } from '../runtime/errors.js';
+import { onError, PreconditionFailed } from '../runtime/errors.js';
 import { LEFT_TO_DO } from '../runtime/findings/leftToDo.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { ended } from '../runtime/words.js';
-import { type Api, DISK, type DiskUser, fileIn, heldVolume, holderId, reassign } from './holder.js';
+import {
+  type Api,
+  DISK,
+  type DiskUser,
+  fileIn,
+  heldVolume,
+  holderId,
+  protectHolder,
+  reassign,
+  withoutProtection,
+} from './holder.js';
 import { ownerByTag, withOwnershipTag } from '../clients/proxmox/ownershipTag.js';
 import { deleteVm } from '../deletion/refusal.js';
+import { NO_VM, readCustody } from './custody.js';
 
 /*
  * After Move Storage, or a restore over the node's VM, that VM owns the data disk, and the holder has an earlier copy or only
@@ -63,7 +74,7 @@ export async function earlierDisk(api: Api, user: DiskUser, holder: ProxmoxRow):
   if (disks.length > 1 || disks.some((key) => key !== 'unused0'))
     throw new PreconditionFailed({
       message: `VM ${holder.vmid} (${diskHolderName(user)}) cannot take the data disk of ${user.node}, because it has the disks ${disks.join(', ')}.`,
-      remedy: { fix: 'give them to another VM in Proxmox (Disk Action, Reassign Owner)' },
+      remedy: { fix: 'turn off its protection in Proxmox, and give them to another VM (Disk Action, Reassign Owner)' },
     });
   if (volume === undefined) return undefined;
   return { volume, is: await readPresence(api, { ...user, host: holder.node }, volume) };
@@ -104,16 +115,15 @@ export async function vacateHolder(
   const path = guestPath(holder);
   if (earlier) await forgetEntries(api, user, earlier.volume);
   if (earlier?.is === 'there') {
-    const spare = await giveToSpareVm(api, { ...user, host: holder.node }, holder, 'unused0');
+    const spare = await provideSpareVm(api, { ...user, host: holder.node });
+    await releaseHeldDisk(api, holder, spare);
     report(
       `${LEFT_TO_DO}VM ${spare.vmid} (${spareVm(user).name}) keeps the earlier copy of its data disk. ` +
         `When you no longer need that, this shows how to delete it: ${proxOps('orphans')}`,
     );
   }
-  if (earlier?.is === 'without storage') {
-    await api.call('PUT', `${path}/config?protection=0`);
-    await api.call('PUT', `${path}/config?delete=unused0`);
-  }
+  if (earlier?.is === 'without storage')
+    await withoutProtection(api, holder, () => api.call('PUT', `${path}/config?delete=unused0`));
   if (earlier?.is !== 'gone' && holder.node === user.host) return true;
   await removeEmptyHolder(api, user, holder);
   return false;
@@ -136,10 +146,28 @@ async function forgetEntries(api: Api, user: DiskUser, volume: string): Promise<
       await api.call('PUT', `${guestPath(user)}/config?delete=${key}`);
 }
 
-/** @returns the VM that has the disk now. */
-export async function giveToSpareVm(api: Api, user: DiskUser, from: GuestPlace, key: string): Promise<ProxmoxRow> {
+/** Gives the disk of a holder to another VM, as an unused disk. */
+export async function releaseHeldDisk(api: Api, holder: ProxmoxRow, to: ProxmoxRow): Promise<void> {
+  const key = freeUnusedKey(await readConfig(api, to));
+  await withoutProtection(api, holder, () => reassign(api, holder, 'unused0', to, key));
+}
+
+/**
+ * For a run that was killed while the holder made room, and does not continue with that. A failure must not keep the node
+ * off: `status` names the disk until its holder has it.
+ */
+export async function protectHolderAgain(api: Api, user: DiskUser): Promise<void> {
+  const { holder } = await readCustody(api, user, { config: NO_VM });
+  if (!holder) return;
+  await readConfig(api, holder)
+    .then(({ protection }) => (protection === 1 ? undefined : protectHolder(api, holder)))
+    .catch(onError([ProxmoxError], () => undefined));
+}
+
+/** @param key of a disk of the node's VM. @returns the VM that has the disk now. */
+export async function giveToSpareVm(api: Api, user: DiskUser, key: string): Promise<ProxmoxRow> {
   const spare = await provideSpareVm(api, user);
-  await reassign(api, from, key, spare, freeUnusedKey(await readConfig(api, spare)));
+  await reassign(api, user, key, spare, freeUnusedKey(await readConfig(api, spare)));
   return spare;
 }
 

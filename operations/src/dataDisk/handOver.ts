@@ -1,5 +1,5 @@
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
-import { PreconditionFailed } from '../runtime/errors.js';
+import { messageOf, PreconditionFailed } from '../runtime/errors.js';
 import {
   ATTACHED,
   attachedVolume,
@@ -13,6 +13,7 @@ import {
   otherUser,
   volumeOwnerId,
   reassign,
+  refuseProtectedSource,
   restoreHolder,
   sharedDiskText,
   volumeInHolder,
@@ -31,7 +32,7 @@ import {
 } from '../clients/proxmox/reads.js';
 import { storageOfVolume, volumeExists } from '../clients/proxmox/volumes.js';
 import { formerDrive, notesWithOptions } from './driveOptions.js';
-import { earlierDisk, vacateHolder } from './earlierDisk.js';
+import { earlierDisk, protectHolderAgain, vacateHolder } from './earlierDisk.js';
 import type { WayOut } from '../runtime/findings/finding.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { onHost } from '../runtime/findings/ways.js';
@@ -198,8 +199,10 @@ export type Report = (message: string) => void;
  * @returns undefined if the VM does not own it. @throws PreconditionFailed.
  */
 export async function checkOwnedDisk(api: Api, user: DiskUser): Promise<HandOver | undefined> {
-  const attached = await attachedVolume(api, user, user);
+  const config = await readConfig(api, user);
+  const attached = fileIn(config[keyOf(user)]);
   if (attached === undefined || volumeOwnerId(attached) !== user.vmId) return undefined;
+  refuseProtectedSource(user, config);
   await refuseSnapshots(api, user, attached);
   return ownedByVm(api, user, await requireCustody(api, user));
 }
@@ -211,23 +214,28 @@ export async function protectDisk(api: Api, user: DiskUser & { slot: number }, r
   if (typeof drive !== 'string') return attachAgain(api, user, true);
   const way = await checkOwnedDisk(api, user);
   if (!way) return;
-  const volume = await moveToHolder(api, user, way, report);
+  // Up to here, the disk of the VM is untouched, so the node can return whatever fails.
+  const holder = await provideEmptyHolder(api, user, way, report).catch((error: unknown) => {
+    throw error instanceof PreconditionFailed ? error : new PreconditionFailed({ message: messageOf(error) });
+  });
+  const volume = await giveToHolder(api, user, holder, way.volume);
   const renamed = new URLSearchParams({ [keyOf(user)]: drive.replace(/^[^,]*/, volume) });
   await api.call('PUT', `${guestPath(user)}/config?${renamed.toString()}`);
   report(`its data disk ${volume} belongs to ${diskHolderName(user)} again`);
 }
 
 /** @returns the volume. */
-export async function moveToHolder(
-  api: Api,
-  user: DiskUser,
-  { holder: old, volume }: HandOver,
-  report: Report,
-): Promise<string> {
-  const holder =
-    old && (await vacateHolder(api, user, old, report))
-      ? old
-      : await createHolder(api, { ...user, storage: storageOfVolume(volume) }, 'none', volumeOwnerId(volume));
+export async function moveToHolder(api: Api, user: DiskUser, way: HandOver, report: Report): Promise<string> {
+  return giveToHolder(api, user, await provideEmptyHolder(api, user, way, report), way.volume);
+}
+
+async function provideEmptyHolder(api: Api, user: DiskUser, way: HandOver, report: Report): Promise<ProxmoxRow> {
+  const { holder, volume } = way;
+  if (holder && (await vacateHolder(api, user, holder, report))) return holder;
+  return createHolder(api, { ...user, storage: storageOfVolume(volume) }, 'none', volumeOwnerId(volume));
+}
+
+async function giveToHolder(api: Api, user: DiskUser, holder: ProxmoxRow, volume: string): Promise<string> {
   const options = new URLSearchParams({ protection: '1', description: await notesWithOptions(api, user, holder) });
   await api.call('PUT', `${guestPath(holder)}/config?${options.toString()}`);
   await reassign(api, user, keyOf(user), holder, 'unused0');
@@ -398,7 +406,7 @@ async function attachAgain(api: Api, user: DiskUser & { slot: number }, isOff: b
   const { node, vmId, slot } = user;
   const key = keyOf(user);
   const attached = await attachedVolume(api, user, user);
-  if (volumeOwnerId(attached) === vmId) return;
+  if (volumeOwnerId(attached) === vmId) return protectHolderAgain(api, user);
   const { holder, held } = await requireCustody(api, user, { config: NO_VM });
   // A node can be rebooted while the stack file has a further disk that was not created yet.
   if (slot > 1 && !holder && attached === undefined && !isOff) return;

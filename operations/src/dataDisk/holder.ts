@@ -105,10 +105,36 @@ export async function volumeInHolder(api: Api, user: DiskUser, own: string, hold
   return volumeAfterMove(own, id).replace('-disk-0', `-disk-${number}`);
 }
 
-/** Gives a disk to another VM on the same host. Proxmox only renames the volume. */
+/** Gives a disk to another VM on the same host. Proxmox only renames the volume, and since 9.3 takes none from a protected VM. */
 export function reassign(api: Api, from: GuestPlace, key: string, to: ProxmoxRow, target: string): Promise<void> {
   const path = `${guestPath(from)}/move_disk?disk=${key}&target-vmid=${to.vmid}&target-disk=${target}`;
   return api.task('vmId' in from ? from.host : from.node, 'POST', path);
+}
+
+export async function protectHolder(api: Api, holder: ProxmoxRow): Promise<void> {
+  await api.call('PUT', `${guestPath(holder)}/config?protection=1`);
+}
+
+/** Lifts the protection of a holder for one request. After a killed run, resuming and aborting both protect it again. */
+export async function withoutProtection(api: Api, holder: ProxmoxRow, request: () => Promise<unknown>): Promise<void> {
+  try {
+    await api.call('PUT', `${guestPath(holder)}/config?protection=0`);
+    await request();
+  } catch (error) {
+    // The first error is the one that says why.
+    await protectHolder(api, holder).catch(() => undefined);
+    throw error;
+  }
+  await protectHolder(api, holder);
+}
+
+/** Call before a disk of any other VM is reassigned. Its protection is the owner's, so no run lifts it. */
+export function refuseProtectedSource({ vmId, host }: { vmId: number; host: string }, config: GuestConfig): void {
+  if (config.protection !== 1) return;
+  throw new PreconditionFailed({
+    message: `VM ${vmId} is protected, so its data disk cannot be given to the holder.`,
+    remedy: { fix: `on ${host}: qm set ${vmId} --protection 0` },
+  });
 }
 
 /**

@@ -57,7 +57,7 @@ export async function saveDisks(api: Api, user: DiskUser, keys: string[], report
     const slot = slotAt(key);
     if (slot === undefined) {
       await refuseSnapshots(api, user, key);
-      const spare = await giveToSpareVm(api, user, user, key);
+      const spare = await giveToSpareVm(api, user, key);
       report(`VM ${spare.vmid} (${spareVm(user).name}) keeps its disk ${key}`);
       continue;
     }

@@ -13,6 +13,7 @@ import {
   heldVolume,
   holderTags,
   otherUser,
+  protectHolder,
   volumeOwnerId,
   restoreHolder,
   sharedDiskText,
@@ -131,7 +132,7 @@ async function detachAndProtect(api: Api, holder: ProxmoxRow, order: DataDiskOrd
   await api.untilUnlocked(path);
   const config = await readConfig(api, holder);
   if (config['scsi0'] !== undefined) await api.call('PUT', `${path}/config?delete=scsi0`);
-  if (config['protection'] !== 1) await api.call('PUT', `${path}/config?protection=1`);
+  if (config['protection'] !== 1) await protectHolder(api, holder);
   const volume = await heldVolume(api, holder);
   if (volume !== undefined) return volume;
   throw new Error(

@@ -12,9 +12,10 @@ import {
   isAlike,
   volumeOwnerId,
   reassign,
+  refuseProtectedSource,
   volumeAfterMove,
 } from './holder.js';
-import { freeUnusedKey, removeEmptyHolder } from './earlierDisk.js';
+import { releaseHeldDisk, removeEmptyHolder } from './earlierDisk.js';
 import { growDataDisk } from './grow.js';
 import { keyOf } from '../clients/diskSlots.js';
 import { guestPath, readConfig, readGuestStatus, readVolumes } from '../clients/proxmox/reads.js';
@@ -94,6 +95,7 @@ export async function checkRestoredDisk(api: Api, given: RestoredDisk): Promise<
       message: `${restored} cannot become ${target}, the data disk of ${disk.node}.`,
       remedy: `move ${keyOf(disk)} of VM ${disk.from} to the same storage and format (Disk Action, Move Storage)`,
     });
+  refuseProtectedSource({ vmId: source.vmid, host: source.node }, config);
   await refuseSharedDisk(api, rows, disk, target);
   if (vm) await refuseSnapshots(api, { ...disk, host: vm.node }, target);
   return { ...exchange, restored };
@@ -190,5 +192,5 @@ async function emptyHolder(
     await createHolder(api, { ...disk, host: holder.node }, 'none', holder.vmid);
     return;
   }
-  await reassign(api, holder, 'unused0', source, freeUnusedKey(await readConfig(api, source)));
+  await releaseHeldDisk(api, holder, source);
 }

@@ -101,11 +101,22 @@ describe("a data disk in Proxmox's backups", () => {
     assert.deepEqual([data(config(HOLDER).unused0), config(HOLDER).protection], ['restored', '1']);
   });
 
+  it('stays with its protected holder if Proxmox refuses to move it', async () => {
+    const refusing: Api = {
+      ...api,
+      task: (host, method, path) =>
+        path.includes('move_disk') ? Promise.reject(new Error('refused')) : api.task(host, method, path),
+    };
+    await assert.rejects(giveDiskBack(refusing, DISK), /refused/);
+    assert.deepEqual([data(config(HOLDER).unused0), config(HOLDER).protection], ['earlier', '1']);
+  });
+
   const REFUSALS: [string, () => void, RegExp][] = [
     ['the node runs', () => lab.cluster.byHand.start(8004), /VM 8004 must be off/],
     ['the backup is of another node', () => lab.cluster.byHand.edit(900, { name: 'w2' }), /is not w1 of home, but w2/],
     ['it is of another cluster', () => lab.cluster.byHand.edit(900, { tags: 'prox-ops;test' }), /w1 of home/],
     ['it lacks the disk', () => lab.cluster.byHand.edit(900, { scsi1: undefined }), /no restored disk as scsi1/],
+    ['it is protected', () => lab.cluster.byHand.edit(900, { protection: '1' }), /VM 900 is protected/],
     ['it is on another host', () => lab.cluster.byHand.move(900, 'thor'), /is on thor, not on odin/],
     ['it is on another storage', () => (lab.cluster.byHand.remove(900), restoreAs(900, 'vms-ceph')), /cannot become/],
   ];

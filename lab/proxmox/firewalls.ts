@@ -10,6 +10,8 @@ export interface VmFirewall {
 /** The files /etc/pve/firewall/VMID.fw. As in Proxmox, an id can have one without a VM. They filter no traffic. */
 export class Firewalls {
   private readonly files = new Map<number, VmFirewall>();
+  /** The names of the IP sets that the datacenter has, and of those that SDN generates. */
+  readonly sharedSets = { dc: new Set<string>(), sdn: new Set<string>() };
 
   of(vmid: number): VmFirewall {
     const file: VmFirewall = this.files.get(vmid) ?? { options: {}, aliases: [], ipSets: new Map(), rules: [] };

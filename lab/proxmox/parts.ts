@@ -3,6 +3,7 @@ import { parseProperties } from './property-string.js';
 import type { Site } from './site.js';
 import { ownDrives } from './vm/drives.js';
 import { isTemplate, nameOf, type Config, type Vm } from './vm/model.js';
+import { takesDisks } from './volumes.js';
 
 /* The parts that a VM needs of its host. Each is a phrase such as `the bridge vmbr0 on odin`. */
 
@@ -13,7 +14,7 @@ function part(kind: string, name: string | number, host: string): string {
 /** What the hosts have now. */
 export function partsOf(site: Site): Set<string> {
   const parts = site.hosts.all().flatMap(({ name: host, bridges, usb = [], dir = [] }) => {
-    const storages = site.volumes.on(host).filter(({ content }) => content.includes('images'));
+    const storages = site.volumes.on(host).filter(takesDisks);
     const pci = site.mappings
       .all()
       .flatMap(({ id, map }) => (map.some((device) => parseProperties(device, 'id').node === host) ? id : []));

@@ -1,7 +1,7 @@
 import { isIPv4 } from 'node:net';
 import type { ProxmoxStorage } from '../world/inventory.js';
 import type { Site } from './site.js';
-import type { Volume } from './volumes.js';
+import { volumeTypeOf, type Volume } from './volumes.js';
 import { ownDrives, parseDrive } from './vm/drives.js';
 import { hardwareOf } from './vm/hardware.js';
 import { coresOf, isTemplate, memoryOf, nameOf, type Vm } from './vm/model.js';
@@ -14,12 +14,11 @@ const HOST_MEMORY = 4 * 2 ** 30;
 const ROOT_DISK = 100 * 2 ** 30;
 const VERSIONS = {
   '8.4': { release: '8.4', version: '8.4.21', repoid: '2c7be1a94d03f586' },
-  '9': { release: '9.1', version: '9.1.6', repoid: 'f8d3a2c1b0e94756' },
   '9.3': { release: '9.3', version: '9.3.1', repoid: '7b41e09c5d2a8f63' },
 };
 
-export function versionOf({ world }: Site): (typeof VERSIONS)['9'] {
-  return VERSIONS[world.inventory.release ?? '9'];
+export function versionOf({ world }: Site): (typeof VERSIONS)['9.3'] {
+  return VERSIONS[world.inventory.release ?? '9.3'];
 }
 
 /** Seconds since the VM was started. */
@@ -208,6 +207,7 @@ export function volumeRow(site: Site, volume: Volume): Row {
   return {
     volid,
     content: type,
+    ...(type === 'images' && site.world.inventory.release !== '8.4' && { vtype: volumeTypeOf(volume) }),
     format,
     size: bytes,
     // Proxmox passes on the text that LVM prints.

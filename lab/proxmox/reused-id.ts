@@ -1,6 +1,7 @@
 import { FaultError } from '../world/faults.js';
 import type { ByHand } from './by-hand.js';
 import type { Site } from './site.js';
+import { takesDisks } from './volumes.js';
 
 /**
  * The fault vm-id-reused: someone removed a node's VM and created another, running VM with the same id. Returns the
@@ -23,7 +24,7 @@ function reuse(site: Site, hand: ByHand, vmid: number): void {
   const vm = site.vms.find(vmid);
   if (!vm) return;
   const { host } = vm;
-  const storage = site.volumes.on(host).find(({ content }) => content.includes('images'));
+  const storage = site.volumes.on(host).find(takesDisks);
   const [bridge] = site.hosts.find(host)?.bridges ?? [];
   hand.remove(vmid);
   const options = {

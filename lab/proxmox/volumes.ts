@@ -45,6 +45,22 @@ export interface Allocation {
 const LVM_EXTENT = 4 * 2 ** 20;
 const IMAGE_NAME = /(?:^|\/)(vm|base)-(\d+)-(disk-\d+|cloudinit)(?:\.\w+)?$/;
 
+/** Whether VMs may have their disks on a storage. */
+export function takesDisks({ content }: ProxmoxStorage): boolean {
+  return content.includes('images') || content.includes('vm-vol');
+}
+
+/** A storage lists all images of VMs if it allows any kind of them. */
+export function listsContent(storage: ProxmoxStorage, type: string): boolean {
+  const wanted = { images: ['images', 'vm-vol', 'vm-state'], 'vm-vol': ['images'], 'vm-state': ['images'] }[type];
+  return storage.content.some((allowed) => allowed === type || wanted?.includes(allowed));
+}
+
+export function volumeTypeOf({ type, name }: Volume): ContentType {
+  if (type !== 'images') return type;
+  return /vm-\d+-state-/.test(name) ? 'vm-state' : 'vm-vol';
+}
+
 /** All storages and their volumes. Shared volumes exist once, local ones once per host. */
 export class Volumes {
   private readonly volumes = new Map<string, Volume>();
@@ -92,13 +108,14 @@ export class Volumes {
 
   /** For a search of all storages for images. @throws PveError when the host can't read one. */
   assertAllActive(host: string): void {
-    for (const { name, content } of this.on(host)) if (content.includes('images')) this.activate(name, host);
+    for (const storage of this.on(host)) if (listsContent(storage, 'images')) this.activate(storage.name, host);
   }
 
   /** @throws PveError when the host can't use the storage for disks of VMs. */
   forImages(name: string, host: string): ProxmoxStorage {
     const storage = this.activate(name, host);
-    if (!storage.content.includes('images')) throw refusal(`storage '${name}' does not support content-type 'images'`);
+    const type = this.world.inventory.release === '8.4' ? 'images' : 'vm-vol';
+    if (!takesDisks(storage)) throw refusal(`storage '${name}' does not support content-type '${type}'`);
     return storage;
   }
 

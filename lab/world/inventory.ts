@@ -1,6 +1,6 @@
 /** Hosts and storages of the emulated Proxmox cluster. */
 export interface Inventory {
-  /** The release of Proxmox VE. Default: 9. */
+  /** The release of Proxmox VE. Default: 9.3. */
   release?: ProxmoxRelease;
   hosts: ProxmoxHost[];
   storages: ProxmoxStorage[];
@@ -12,7 +12,7 @@ export interface Inventory {
   nextId?: { enforce?: 0 | 1; unique?: 0 | 1; lower?: number; upper?: number };
 }
 
-export type ProxmoxRelease = '8.4' | '9' | '9.3';
+export type ProxmoxRelease = '8.4' | '9.3';
 
 export interface ProxmoxHost {
   name: string;
@@ -53,7 +53,8 @@ export interface ProxmoxStorage {
   /** Hosts that can use the storage; all by default. */
   hosts?: string[];
   disabled?: true;
-  content: ('images' | 'import' | 'iso' | 'vztmpl' | 'snippets' | 'backup')[];
+  /** Since 9.3, `vm-vol` allows only the disks of VMs, and `vm-state` only their saved memory. `images` allows both. */
+  content: ('images' | 'vm-vol' | 'vm-state' | 'import' | 'iso' | 'vztmpl' | 'snippets' | 'backup')[];
   /** Bytes. */
   capacity: number;
 }

@@ -47,7 +47,7 @@ export const VM_ARGUMENTS = {
   tabletDevice: false,
   tpmState: { version: 'v2.0' },
   usbs: { usb0: { usb3: true } },
-  vga: { type: 'std', memory: 32 },
+  vga: { type: 'qxl', memory: 32 },
   virtiofs: [{ mapping: 'media', directIo: true }],
   watchdog: { action: 'reset' },
 };

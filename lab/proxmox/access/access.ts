@@ -33,9 +33,9 @@ export class Access {
 
   constructor(
     private readonly faults: Faults,
-    private readonly release: ProxmoxRelease = '9',
+    private readonly release: ProxmoxRelease = '9.3',
   ) {
-    if (release === '9') return;
+    if (release !== '8.4') return;
     for (const [name, privileges] of this.roles)
       this.roles.set(name, [...knownTo8(privileges), ...(name === 'Administrator' ? ['VM.Monitor'] : [])]);
   }
@@ -76,7 +76,7 @@ export class Access {
   /** @throws PveError 403, worded as in Proxmox. */
   demand(token: string, neededIn9: string): void {
     const needed =
-      this.release === '9'
+      this.release !== '8.4'
         ? neededIn9
         : neededIn9
             .replace(/VM\.GuestAgent.*/, 'VM.Monitor')

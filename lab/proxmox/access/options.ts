@@ -11,7 +11,9 @@ const OPTIONS: [RegExp, string][] = [
   [/^(hostpci|serial|usb)\d+$/, 'VM.Config.HWType'],
   [/^(boot|bootdisk|vmstatestorage|unused\d+|virtiofs\d)$/, 'VM.Config.Disk'],
   [/^net\d+$/, 'VM.Config.Network'],
-  [/^(ci\w+|ipconfig\d+|nameserver|searchdomain|sshkeys)$/, 'VM.Config.Cloudinit|VM.Config.Network'],
+  [/^(nameserver|searchdomain)$/, 'VM.Config.Cloudinit|VM.Config.Network'],
+  // As in 9.3. Earlier releases also take VM.Config.Network for these.
+  [/^(ci\w+|ipconfig\d+|sshkeys)$/, 'VM.Config.Cloudinit'],
 ];
 
 /** Privileges that setting these options of a VM requires, each as `/path Privilege`. */

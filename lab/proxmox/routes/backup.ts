@@ -27,7 +27,7 @@ export function restore({ site, vars, params: { raw }, user }: Call): string {
     force: 'flag?',
     unique: 'flag?',
     start: 'flag?',
-    ...(site.world.inventory.release === '9.3' && { 'allow-identity-mismatch': 'flag?' }),
+    ...(site.world.inventory.release !== '8.4' && { 'allow-identity-mismatch': 'flag?' }),
   });
   const flags = {
     force: params.flag('force'),

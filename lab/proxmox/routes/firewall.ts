@@ -53,11 +53,23 @@ function addOnce(entries: FirewallEntry[], entry: FirewallEntry, key: string): v
   entries.push(entry);
 }
 
-function addRule({ aliases, ipSets, rules }: VmFirewall, rule: FirewallEntry): void {
+/** The IP sets that a caller may name in a rule. */
+function visibleSets({ ipSets }: VmFirewall, { site, user }: Call): FirewallEntry[] {
+  const { dc, sdn } = site.firewalls.sharedSets;
+  const scopes = { dc, sdn: site.access.may(user, '/sdn SDN.Audit|SDN.Allocate') ? sdn : [], guest: ipSets.keys() };
+  return Object.entries(scopes).flatMap(([scope, names]) =>
+    [...names].map((name) => ({ type: 'ipset', name, ref: `+${name}`, scope })),
+  );
+}
+
+function addRule(file: VmFirewall, rule: FirewallEntry, call: Call): void {
+  const { aliases, rules } = file;
   for (const key of ['source', 'dest']) {
-    const [, isSet, name] = /^(\+)?guest\/(.+)/.exec(String(rule[key])) ?? [];
-    if (name !== undefined && !(isSet ? ipSets.has(name) : aliases.some((alias) => alias.name === name)))
-      throw badParameters({ [key]: `no such ${isSet ? 'ipset' : 'alias'} '${name}'` });
+    const [, set, alias] = /^(?:\+(?:\w+\/)?(.+)|guest\/(.+))/.exec(String(rule[key])) ?? [];
+    if (set !== undefined && !visibleSets(file, call).some(({ name }) => name === set))
+      throw badParameters({ [key]: `no such ipset '${set}'` });
+    if (alias !== undefined && !aliases.some(({ name }) => name === alias))
+      throw badParameters({ [key]: `no such alias '${alias}'` });
   }
   // Proxmox ignores `pos` here.
   delete rule.pos;
@@ -70,6 +82,7 @@ export const firewallRoutes: Route[] = [
   reading('aliases', ({ aliases }) => aliases.map((alias) => ({ ...alias, ipversion: 4, ...DIGEST }))),
   reading('ipset', ({ ipSets }) => [...ipSets.values()].map(({ set }) => ({ ...set, ...DIGEST }))),
   reading('ipset/{name}', (file, call) => membersOf(file, call).map((member) => ({ ...member, ...DIGEST }))),
+  { ...reading('refs', visibleSets), params: { type: { enum: ['ipset'] } } },
   reading('rules', ({ rules }) => rules.map((rule, pos) => ({ ...rule, pos, ...DIGEST }))),
   writing(
     'options',

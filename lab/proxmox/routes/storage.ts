@@ -4,7 +4,7 @@ import type { Call, Route } from '../http/router.js';
 import { splitList } from '../property-string.js';
 import { storageStatus, unusableStorage, volumeRow } from '../reports.js';
 import { announceDeletion } from '../vm/further-disks.js';
-import type { ContentType } from '../volumes.js';
+import { listsContent, volumeTypeOf } from '../volumes.js';
 
 const AT = '/nodes/{node}/storage/{storage}';
 
@@ -18,7 +18,7 @@ export const storageRoutes: Route[] = [
       const usable = site.volumes.on(vars.node!);
       return (wanted.length > 0 || params.flag('enabled') ? usable : site.world.inventory.storages)
         .filter(({ name }) => [undefined, name].includes(params.optional('storage')))
-        .filter(({ content }) => wanted.length === 0 || content.some((type) => wanted.includes(type)))
+        .filter((one) => wanted.length === 0 || wanted.some((type) => listsContent(one, type)))
         .map((one) => ({
           storage: one.name,
           ...(usable.includes(one) ? storageStatus(site, one.name, vars.node!) : unusableStorage(one)),
@@ -35,11 +35,14 @@ export const storageRoutes: Route[] = [
     method: 'GET',
     path: `${AT}/content`,
     params: { content: 'string?', vmid: 'integer?' },
-    run: ({ site, vars, params }) =>
+    run: ({ site, vars, params, user }) =>
       site.volumes
         .list(site.volumes.activate(vars.storage!, vars.node!).name, vars.node!)
-        .filter(({ type }) => site.volumes.storage(vars.storage!).content.includes(type))
-        .filter(({ type }) => [undefined, type].includes(params.optional('content') as ContentType | undefined))
+        .filter(({ type }) => listsContent(site.volumes.storage(vars.storage!), type))
+        .filter((volume) =>
+          [undefined, volume.type, volumeTypeOf(volume)].some((type) => type === params.optional('content')),
+        )
+        .filter(({ volid }) => !isHiddenSnippet({ site, user }, volid))
         .filter(({ owner, backup }) => [undefined, owner ?? backup?.vmid].includes(params.number('vmid')))
         .map((volume) => volumeRow(site, volume)),
   },
@@ -54,6 +57,8 @@ export const storageRoutes: Route[] = [
     path: `${AT}/content/{volume*}`,
     params: {},
     run: (call) => {
+      if (isHiddenSnippet(call, volidOf(call)))
+        throw refusal(`cannot access snippet '${volidOf(call)}' for non-snippet use case`);
       const { format, bytes, type, name } = call.site.volumes.get(volidOf(call), call.vars.node!);
       const group = call.site.volumes.storage(call.vars.storage!).type === 'lvmthin' ? 'pve' : call.vars.storage;
       const path = type === 'images' ? `/dev/${group}/${name}` : `/var/lib/vz/${name}`;
@@ -85,6 +90,12 @@ export const storageRoutes: Route[] = [
     },
   },
 ];
+
+/** Snippets may contain secrets, so Datastore.Audit does not show them. */
+function isHiddenSnippet({ site, user }: Pick<Call, 'site' | 'user'>, volid: string): boolean {
+  const [storage, name = ''] = volid.split(':');
+  return name.startsWith('snippets/') && !site.access.may(user, `/storage/${storage} Datastore.Allocate`);
+}
 
 const UNITS: Record<string, number> = { '': 2 ** 10, M: 2 ** 20, G: 2 ** 30 };
 

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { reasonOf, refusal } from '../errors.js';
 import { parseFlag, printSize } from '../property-string.js';
 import type { Site } from '../site.js';
+import { takesDisks } from '../volumes.js';
 import { addUnused, isCloudInitDrive, ownDrives, printDrive } from './drives.js';
 import type { Backup, Config, Vm } from './model.js';
 import { parseNic, printNic, randomMac } from './nics.js';
@@ -85,7 +86,7 @@ export function restoreVm(site: Site, backup: Backup, order: RestoreOrder, by: s
     storage: order.storage ?? one.drive.file.split(':')[0]!,
   }));
   for (const { storage } of drives)
-    if (!site.volumes.enabled(storage, host).content.includes('images'))
+    if (!takesDisks(site.volumes.enabled(storage, host)))
       throw refusal(`Content type 'images' is not available on storage '${storage}'`);
   const old = site.vms.find(vmid);
   if (old && !order.allowIdentityMismatch) assertSameGuest(backup, old);

@@ -5,7 +5,7 @@ import { printSize } from '../property-string.js';
 import { assertWritable } from '../quorum.js';
 import type { Site } from '../site.js';
 import type { TaskHandle } from '../tasks.js';
-import type { Volume } from '../volumes.js';
+import { takesDisks, type Volume } from '../volumes.js';
 import { isCloudInitDrive, ownDrives, printDrive } from './drives.js';
 import { isTemplate, nameOf, type Config, type Vm } from './model.js';
 import { parseNic, printNic, randomMac } from './nics.js';
@@ -149,9 +149,9 @@ function checkClone(site: Site, source: Vm, order: CloneOrder): void {
 }
 
 function checkStorage(site: Site, storage: string, host: string, target: string | undefined): void {
-  const { content, shared } = site.volumes.enabled(storage, host);
-  if (!content.includes('images')) throw badParameters({ storage: `storage '${storage}' does not support vm images` });
+  const found = site.volumes.enabled(storage, host);
+  if (!takesDisks(found)) throw badParameters({ storage: `storage '${storage}' does not support vm images` });
   if (target === undefined) return;
   site.volumes.enabled(storage, target);
-  if (!shared) throw refusal(`can't clone to non-shared storage '${storage}'`);
+  if (!found.shared) throw refusal(`can't clone to non-shared storage '${storage}'`);
 }

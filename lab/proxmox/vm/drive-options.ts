@@ -31,7 +31,10 @@ const DISK: Record<string, Part> = {
   werror: { enum: ['enospc', 'ignore', 'report', 'stop'] },
   aio: { enum: ['native', 'threads', 'io_uring'] },
   discard: { enum: ['ignore', 'on'] },
-  serial: { maxLength: 60 },
+  serial: {
+    maxLength: 60,
+    format: (value) => (/^[-%\w.!~*'()]*$/.test(value) ? undefined : `invalid urlencoded string: ${value}`),
+  },
   ...each('snapshot backup replicate detect_zeroes shared', FLAG),
   ...each('bps bps_rd bps_wr iops iops_rd iops_wr iops_max iops_rd_max iops_wr_max', { type: 'integer' }),
   ...each('mbps mbps_rd mbps_wr mbps_max mbps_rd_max mbps_wr_max', { type: 'number' }),

@@ -62,8 +62,14 @@ export function cloudInitKey(config: Config): string | undefined {
   return ownDrives(config).find(({ drive }) => isCloudInitDrive(drive))?.key;
 }
 
-/** @throws PveError for a PCI device without a mapping: only root@pam may set one, and the lab has no such token. */
+/**
+ * @throws PveError for a clipboard without a screen, and for a PCI device without a mapping: only root@pam may set one, and
+ * the lab has no such token.
+ */
 export function checkDevices(params: Config): void {
+  const { type = 'std', clipboard } = parseProperties(params.vga ?? '', 'type');
+  if (clipboard === 'vnc' && /^(serial|none)/.test(type))
+    throw refusal(`vga type ${type} is not compatible with VNC clipboard`);
   for (const key of Object.keys(params).filter((name) => /^hostpci\d+$/.test(name))) {
     const { host, mapping } = parseProperties(params[key]!, 'host');
     if (host !== undefined) throw refusal(`only root can set '${key}' config for non-mapped devices`);
@@ -75,6 +81,8 @@ export function checkDevices(params: Config): void {
 export function checkDrives(params: Config): void {
   for (const [key, value] of Object.entries(params).filter(([name]) => isDrive(name))) {
     const drive = parseDrive(value);
+    if (['mbps', 'mbps_rd', 'mbps_wr'].some((limit) => Number(drive[`${limit}_max`]) && !Number(drive[limit])))
+      throw badParameters({ [key]: 'unable to parse drive options' });
     if (drive['import-from'] === undefined) continue;
     const match = NEW_DISK.exec(drive.file);
     if (!match || Number(match[2]) !== 0) {

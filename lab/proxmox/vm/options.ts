@@ -181,7 +181,7 @@ const PLAIN: Record<string, Value> = {
   vmgenid: { pattern: new RegExp(`${UUID.source}|[01]`, 'i') },
   watchdog: {
     parts: {
-      model: { ...oneOf('i6300esb ib700'), isDefault: true },
+      model: { ...oneOf('i6300esb'), isDefault: true },
       action: oneOf('reset shutdown poweroff pause debug none'),
     },
   },

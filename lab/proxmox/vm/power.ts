@@ -9,6 +9,7 @@ import { cloudInitOf } from './hardware.js';
 import { coresOf, isTemplate, memoryOf, nameOf, type Vm } from './model.js';
 import { parseNic } from './nics.js';
 import { assertUnlocked } from './registry.js';
+import { assertQemuStarts, readSnippets } from './start-checks.js';
 import { mappingIn } from '../mappings.js';
 
 /** How many seconds a shutdown waits for the guest by default. */
@@ -46,11 +47,13 @@ export function startVm(site: Site, vm: Vm, user: string): string {
   );
 }
 
-/** @throws PveError when its host lacks cores, memory, bridges, disks, ISOs or PCI devices for it. */
+/** @throws PveError when its host lacks cores, memory, bridges, disks, files or PCI devices for it, or QEMU refuses it. */
 export function powerOn(site: Site, vm: Vm, by: string): void {
   const host = site.hosts.reach(vm.host);
   noteOptions(site, vm, vm.config);
+  readSnippets(site, vm);
   allocateCloudInit(site, vm);
+  assertQemuStarts(site, vm.config);
   if (coresOf(vm.config) > host.cores) throw refusal(`MAX ${host.cores} vcpus allowed per VM on this node`);
   if (memoryOf(vm.config) > host.memory) throw refusal('start failed: QEMU exited with code 1');
   for (const { drive } of ownDrives(vm.config))

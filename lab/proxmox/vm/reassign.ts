@@ -3,7 +3,7 @@ import type { Site } from '../site.js';
 import { changeConfig } from './config.js';
 import { isCdrom, parseDrive, printDrive } from './drives.js';
 import { isInSnapshot, isTemplate, type Vm } from './model.js';
-import { assertUnlocked } from './registry.js';
+import { assertUnlocked, assertUnprotected } from './registry.js';
 
 export interface Reassignment {
   disk: string;
@@ -43,6 +43,7 @@ function checkReassignment(site: Site, vm: Vm, disk: string, target: number, tar
   if (other.host !== vm.host) throw refusal(`Both VMs need to be on the same node (${vm.host} != ${other.host})`);
   assertUnlocked(vm);
   assertUnlocked(other);
+  if (site.world.inventory.release !== '8.4') assertUnprotected(vm.config, "Can't move disks from protected VMs");
   if (isTemplate(vm) || isTemplate(other)) throw refusal("Can't move disks from or to template VMs");
   const value = vm.config[disk];
   if (value === undefined) throw refusal(`Disk '${disk}' for VM '${vm.vmid}' does not exist`);

@@ -15,7 +15,7 @@ function withUid(config: Config, uid: string): Config {
 
 /** The configuration of a new VM or a clone. */
 export function withNewUid({ world }: Site, { generation }: Vm, config: Config): Config {
-  if (world.inventory.release !== '9.3') return config;
+  if (world.inventory.release === '8.4') return config;
   const letters = String(generation).replaceAll(/\d/g, (digit) => 'abcdefghij'.charAt(Number(digit)));
   return withUid(config, letters.padStart(20, 'z'));
 }

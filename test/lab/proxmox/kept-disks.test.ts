@@ -71,6 +71,17 @@ describe('Proxmox: disks that are kept without their VM', () => {
     assert.equal(lab.cluster.hardware(8004)!.disks[1]!.content, content);
   });
 
+  it('gives a disk to a protected VM, but takes none from it', async () => {
+    lab.cluster.byHand.edit(9104, { protection: '1' });
+    const give = { disk: 'scsi1', 'target-vmid': 9104, 'target-disk': 'unused0' };
+    assert.equal(await lab.task('POST', `${NODE}/move_disk`, give), 'OK');
+    const { reason } = await lab.call('POST', 'nodes/odin/qemu/9104/move_disk', {
+      disk: 'unused0',
+      'target-vmid': 8004,
+    });
+    assert.equal(reason, "Can't move disks from protected VMs - protection mode enabled");
+  });
+
   it('refuses to move a disk to another VM if it is in use, or if two destinations are given', async () => {
     lab.cluster.byHand.start(8004);
     const running = await lab.call('POST', `${NODE}/move_disk`, { disk: 'scsi1', 'target-vmid': 9104 });

@@ -113,7 +113,7 @@ describe('Proxmox: outages', () => {
   });
 
   it('as 9.3, restores a backup over a VM that was replaced since only if that is allowed', async () => {
-    await start({ inventory: { release: '9.3' } });
+    await start();
     await lab.task('POST', 'nodes/thor/vzdump', { vmid: 8004, storage: 'local' });
     const archive = lab.cluster.site.volumes.all().find(({ backup }) => backup)!.volid;
     const restore = (more = {}) => lab.task('POST', 'nodes/thor/qemu', { vmid: 8004, archive, force: 1, ...more });

@@ -115,7 +115,7 @@ describe('Proxmox: what an owner does in the web interface', () => {
   for (const [change, undo, refusal] of [
     ['--disable 1', '--disable 0', "storage 'local-lvm' is disabled"],
     ['--nodes thor', '--delete nodes', "storage 'local-lvm' is not available on node 'odin'"],
-    ['--content iso', '--content images', "storage 'local-lvm' does not support content-type 'images'"],
+    ['--content iso', '--content images', "storage 'local-lvm' does not support content-type 'vm-vol'"],
   ])
     it(`starts no VM with a disk on a storage after ${change}`, async () => {
       await qm(`pvesm set local-lvm ${change}`);

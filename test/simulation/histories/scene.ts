@@ -148,7 +148,8 @@ export class Scene {
       content: { state: {} },
     };
     const { volid: archive } = this.proxmox.site.volumes.store('local', host, { ...file, type: 'backup', backup });
-    return this.send('POST', `/nodes/${host}/qemu`, { vmid, archive, ...options });
+    // The backup may be of an earlier VM of the node.
+    return this.send('POST', `/nodes/${host}/qemu`, { vmid, archive, 'allow-identity-mismatch': 1, ...options });
   }
 
   async addToPool({ vmid }: Vm): Promise<void> {

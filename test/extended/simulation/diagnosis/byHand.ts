@@ -31,7 +31,7 @@ export async function restore({ site, backups }: Belongings, nodes: string[], id
       if (volume.volid.endsWith(`vm-${vmid}-cloudinit`)) proxmox.volumes.free(volume);
     const file = { name: `backup/vzdump-qemu-${vmid}.vma.zst`, format: 'vma.zst', bytes: 1, content: { state: {} } };
     const { volid: archive } = proxmox.volumes.store('local', host, { ...file, type: 'backup', backup });
-    await root.request('POST', `/nodes/${host}/qemu`, { vmid, archive, force: 1 });
+    await root.request('POST', `/nodes/${host}/qemu`, { vmid, archive, force: 1, 'allow-identity-mismatch': 1 });
   }
 }
 

@@ -1,4 +1,4 @@
-import { readFirewall } from '@prox-ops/operations/clients/proxmox/firewall';
+import { namesSdnSet, readFirewall } from '@prox-ops/operations/clients/proxmox/firewall';
 import { type ProxmoxSite, strangerAt } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { Memberships } from '@prox-ops/operations/clients/proxmox/memberships';
 import type { Reader } from '@prox-ops/operations/clients/proxmox/reads';
@@ -109,13 +109,12 @@ export async function templateDisks({ stack, config, site, request }: RuleInput)
 
 /** Proxmox creates a rule with an IP set of SDN only for a token that may read SDN. */
 export async function firewallNeeds(api: Reader, replaced: NodePlan[]): Promise<NeededPrivilege[]> {
-  const firewalls = await Promise.all(
-    replaced.filter(usesFirewall).map((vm) => readFirewall(api, vm).catch(ignoreProxmoxError)),
-  );
-  const addresses = firewalls
-    .flatMap((firewall) => firewall?.rules ?? [])
-    .flatMap(({ source, dest }) => [source, dest]);
-  return addresses.some((address) => String(address).startsWith('+sdn/')) ? privilegesOn('/sdn', 'SDN.Audit') : [];
+  const needsSdn = async (vm: NodePlan): Promise<boolean> => {
+    const firewall = await readFirewall(api, vm);
+    return firewall !== undefined && namesSdnSet(api, vm, firewall);
+  };
+  const found = await Promise.all(replaced.filter(usesFirewall).map((vm) => needsSdn(vm).catch(ignoreProxmoxError)));
+  return found.includes(true) ? privilegesOn('/sdn', 'SDN.Audit') : [];
 }
 
 /** A replicated VM is deleted only after Proxmox has deleted its copies, for which it needs the target host. */

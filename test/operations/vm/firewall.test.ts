@@ -109,8 +109,23 @@ describe('the firewall of a VM in Proxmox', () => {
     const plan = { ...node, host: 'odin', vm: { networkDevices: { net0: { firewall: true } } } } as unknown as NodePlan;
     await proxmox.memberships.restore(101, { firewall: DMZ });
     assert.deepEqual(await firewallNeeds(proxmox.writer, [plan]), []);
-    await lab.ok('POST', 'nodes/odin/qemu/101/firewall/rules', { type: 'in', action: 'DROP', source: '+sdn/dmz-all' });
-    assert.deepEqual(await firewallNeeds(proxmox.writer, [plan]), [{ path: '/sdn', privilege: 'SDN.Audit' }]);
+    const { firewalls } = lab.cluster.site;
+    const token = lab.cluster.byHand.makeToken('prox-ops@pve!rules');
+    firewalls.sharedSets.dc.add('admins');
+    firewalls.sharedSets.sdn.add('dmz-all');
+    for (const [source, isOfSdn] of Object.entries({
+      '+lan': false,
+      '+admins': false,
+      '+sdn/dmz-all': true,
+      '+dmz-all': true,
+    })) {
+      const rule = { type: 'in', action: 'DROP', source };
+      const { status } = await lab.call('POST', 'nodes/odin/qemu/101/firewall/rules', rule, { token });
+      assert.equal(status, isOfSdn ? 400 : 200, source);
+      firewalls.of(101).rules = [rule];
+      const needed = isOfSdn ? [{ path: '/sdn', privilege: 'SDN.Audit' }] : [];
+      assert.deepEqual(await firewallNeeds(proxmox.writer, [plan]), needed, source);
+    }
   });
 });
 

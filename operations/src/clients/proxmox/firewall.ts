@@ -39,6 +39,19 @@ export async function readFirewall(api: Reader, vm: GuestPlace): Promise<Firewal
   return isDeepStrictEqual(firewall, NONE) ? undefined : firewall;
 }
 
+/**
+ * Whether a rule names an IP set of SDN. A name without a scope is one unless the VM or the datacenter has such a set. The
+ * list of sets has those of SDN only for a token that may read them.
+ */
+export async function namesSdnSet(api: Reader, vm: GuestPlace, { rules }: Firewall): Promise<boolean> {
+  const sets = rules.flatMap(({ source, dest }) => [String(source), String(dest)]).filter((one) => one.startsWith('+'));
+  if (sets.some((set) => set.startsWith('+sdn/'))) return true;
+  const unscoped = sets.filter((set) => !set.includes('/'));
+  if (unscoped.length === 0) return false;
+  const known = await readPath<{ name: string; scope: string }[]>(api, `${guestPath(vm)}/firewall/refs?type=ipset`);
+  return unscoped.some((set) => !known.some(({ name, scope }) => set === `+${name}` && scope !== 'sdn'));
+}
+
 /** Whether a VM has everything that was saved. It may have more. */
 export function hasAllOf(saved: Firewall, now: Firewall = NONE): boolean {
   return missingSettings(saved, now).length + missingRules(saved, now).length === 0;

@@ -1,3 +1,4 @@
+import { allowsContent } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import type { ResourceRow, ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { optionParts, tagsIn, uuidIn } from '@prox-ops/operations/clients/proxmox/options';
@@ -123,7 +124,7 @@ async function gatherStorages(found: Evidence, proxmox: ProxmoxClient, hosts: Re
 /** @returns whether the storage has answered. */
 async function gatherVolumes(found: Evidence, proxmox: ProxmoxClient, host: string, row: StorageRow): Promise<boolean> {
   const { storage, content: holds = '' } = row;
-  for (const content of CONTENTS.filter((name) => holds.split(',').includes(name))) {
+  for (const content of CONTENTS.filter((name) => allowsContent(holds, name))) {
     const all = await askSource(found, `storage ${storage} on ${host}`, () =>
       readVolumes(proxmox, host, storage, content),
     );

@@ -1,4 +1,4 @@
-import { isHostOnline, type ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
+import { allowsContent, isHostOnline, type ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { readConfig } from '@prox-ops/operations/clients/proxmox/reads';
 import { readStorageEntries, type StorageEntry, storageOfVolume } from '@prox-ops/operations/clients/proxmox/volumes';
@@ -73,7 +73,9 @@ function ofStorages(
     if (!nodes.split(',').includes(row.node))
       return undone(`is not allowed on ${row.node}`, '--nodes', `${nodes},${row.node}`);
     const others = content.split(',').filter((one) => !['', 'none'].includes(one));
-    return others.includes('images') ? [] : undone('takes no disk images', '--content', [...others, 'images'].join());
+    return allowsContent(others, 'images')
+      ? []
+      : undone('takes no disk images', '--content', [...others, 'images'].join());
   });
 }
 

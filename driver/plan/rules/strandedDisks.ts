@@ -1,5 +1,5 @@
 import { keyOf } from '@prox-ops/operations/clients/diskSlots';
-import { isHostOnline, type ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
+import { allowsContent, isHostOnline, type ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import { readStorages, readVolumes, type VolumeRow } from '@prox-ops/operations/clients/proxmox/reads';
 import type { Api } from '@prox-ops/operations/dataDisk/holder';
 import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
@@ -75,7 +75,7 @@ interface SharedVolumes {
 async function sharedVolumes(api: Api, host: string): Promise<SharedVolumes> {
   const storages = await readStorages(api, host).catch(ignoreProxmoxError);
   if (!storages) return { shared: [], unread: 'all' };
-  const asked = storages.filter(({ shared, content = '' }) => shared === 1 && content.split(',').includes('images'));
+  const asked = storages.filter(({ shared, content = '' }) => shared === 1 && allowsContent(content, 'images'));
   const lists = await Promise.all(
     asked.map(async ({ storage, active }) =>
       active === 1 ? readVolumes(api, host, storage, 'images').catch(ignoreProxmoxError) : undefined,

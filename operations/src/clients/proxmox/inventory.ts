@@ -80,9 +80,18 @@ export interface SiteStorage {
 /** These list a content type, but only offer what another server has: VMs of ESXi, LUNs of an iSCSI target. */
 const READ_ONLY = ['esxi', 'iscsi', 'iscsidirect'];
 
+/**
+ * Whether a storage may have volumes of a content type. `images` stands for the disks of VMs, which Proxmox VE 9.3 also
+ * allows with the narrower type `vm-vol`. @param allowed its content types, also as Proxmox joins them.
+ */
+export function allowsContent(allowed: string | string[], content: string): boolean {
+  const types = typeof allowed === 'string' ? allowed.split(',') : allowed;
+  return types.includes(content) || (content === 'images' && types.includes('vm-vol'));
+}
+
 /** Whether Proxmox can create something of a content type on a storage. */
 export function canStore(storage: { kind?: string; content: string[] }, content: string): boolean {
-  return storage.content.includes(content) && !READ_ONLY.includes(storage.kind ?? '');
+  return allowsContent(storage.content, content) && !READ_ONLY.includes(storage.kind ?? '');
 }
 
 /** `zfs` is ZFS over iSCSI. */

@@ -185,11 +185,14 @@ function lostDisk({ member, vm }: NodeFacts): NodeKind[] {
   return details?.lostData && !(member.isOut && details.lacksSystemDisk) ? ['disk lost'] : [];
 }
 
-/** A storage that was disabled manually has its own way out, and so has a VM that hangs on its storage. */
+/** A storage that was disabled manually has its own way out. So have a lost data disk, and a VM that hangs on its storage. */
 function unavailableVolume({ vm, obstacles = [] }: NodeFacts): NodeKind[] {
   const { unavailableVolume: found, unavailableStorage, lacksSystemDisk } = valueOf(vm) ?? {};
   if (!found || lacksSystemDisk || unavailableStorage !== undefined) return [];
-  return found.is !== 'medium' && obstacles.some(({ difference }) => difference.of === 'site')
+  // A token that can only read sees no snippets. A run asks again before it drains the node.
+  if (found.is === 'snippet' && found.why === 'hidden') return [];
+  const explainedBy = { storage: 'site', deleted: found.is === 'disk' && 'disk', hidden: false }[found.why];
+  return found.is !== 'medium' && obstacles.some(({ difference }) => difference.of === explainedBy)
     ? []
     : ['volume unavailable'];
 }

@@ -96,7 +96,11 @@ export async function readFacts(
       node.otherUuid = valueOf(await tryRead(() => otherMachineAt(clients.talos, { ...member, uuid })));
     const details = valueOf(vm);
     // A VM that does not respond may hang on the storage of a disk.
-    if (details?.unavailableVolume?.is === 'disk' && isUnreachableVm(facts, node))
+    if (
+      details?.unavailableVolume?.is === 'disk' &&
+      details.unavailableVolume.why === 'storage' &&
+      isUnreachableVm(facts, node)
+    )
       details.unavailableStorage = storageOfVolume(details.unavailableVolume.volume);
     if (answer.machine !== 'ours' || node.otherUuid !== undefined)
       node.reportedAddress ??= await leasedAddress(clients, facts, member);

@@ -33,8 +33,10 @@ export async function readVmDisks(api: Reader, site: ProxmoxSite, guest: SiteGue
   const config = await readConfig(api, { host, vmId }).catch(unknown);
   if (!config || config.lock !== undefined) return {};
   const attached = Object.keys(config).filter((key) => isAttachedDisk(config, key));
-  const unavailableVolume = await findUnavailableVolume(api, site, host, config);
-  if (unavailableVolume?.is === 'disk') return { unavailableStorage: storageOfVolume(unavailableVolume.volume) };
+  const found = await findUnavailableVolume(api, site, host, config);
+  if (found?.is === 'disk' && found.why === 'storage') return { unavailableStorage: storageOfVolume(found.volume) };
+  // A lost disk of a VM that is off has its own cause.
+  const unavailableVolume = found?.is === 'disk' ? undefined : found;
   const system = systemDiskOf(config, vmId);
   const isLost = system === undefined || (await isProvenMissing(api, host, system).catch(unknown));
   const own = ownDisks(config, vmId);

@@ -36,7 +36,13 @@ export async function isProvenMissing(api: Reader, host: string, volume: string)
 /** How LVM, ZFS, Ceph and folders say that a volume does not exist. */
 const NO_SUCH_VOLUME = /no such (logical volume|file)|failed to find logical volume|does not exist|failed - no format/i;
 
-function lookFor(api: Reader, host: string, volume: string): Promise<'there' | 'missing' | 'not listed'> {
+/** @param content the type of the volume. @throws ProxmoxError if its storage cannot be read. */
+export function lookFor(
+  api: Reader,
+  host: string,
+  volume: string,
+  content: 'images' | 'snippets' = 'images',
+): Promise<'there' | 'missing' | 'not listed'> {
   const storage = storageOfVolume(volume);
   const path = `/nodes/${host}/storage/${storage}/content/${encodeURIComponent(volume)}`;
   // Each kind of storage has its own error for a missing volume, so only the list proves that. But the list is slow, and one
@@ -46,7 +52,8 @@ function lookFor(api: Reader, host: string, volume: string): Promise<'there' | '
     async (error: unknown) => {
       // The list leaves out what the token may not see.
       if (!(error instanceof ProxmoxError) || error.status === 403) throw error;
-      const listed = await readVolumes(api, host, storage, 'images');
+      if (error.message.includes('has size zero')) return 'there';
+      const listed = await readVolumes(api, host, storage, content);
       if (listed.some(({ volid }) => volid === volume)) return 'there';
       return listed.length > 0 || NO_SUCH_VOLUME.test(error.message) ? 'missing' : 'not listed';
     },

@@ -69,7 +69,10 @@ function decide(node: PlannerChange, config: StackConfig, options: PlanOptions):
   const { name, role, differences } = node;
   if (node.action !== 'replace') return [keepsVm(node)];
   if (node.metal) return [true, 'it has no VM'];
-  if (needNewVm(node).length > 0) return [false];
+  const needs = needNewVm(node);
+  // Only the preflight knows whether a new VM could have an older Kubernetes. It blocks that in place, unless the node is unfinished.
+  const asksPreflight = strategy === 'in-place' && needs.every(goesBack) && !options.unfinished?.includes(name);
+  if (needs.length > 0) return [asksPreflight];
   if (strategy !== 'auto') return [strategy === 'in-place', `the strategy is ${strategy}`];
   const noDisk = noDiskFor(config, name);
   if (noDisk) return [true, `in place, because ${noDisk.because}`];
@@ -95,8 +98,11 @@ function isMinorOfKubernetes(one: Difference): boolean {
 /** The differences for which no strategy can keep the VM. */
 export function needNewVm({ differences }: PlannerChange): Difference[] {
   const upgrades = differencesNeeding(differences, 'upgrade').length > 0;
-  const goesBack = (one: Difference): boolean => 'from' in one && isMinorOfKubernetes(one) && isOlder(one);
   return differences.filter((one) => methodOf(one) === 'replace' || (upgrades && goesBack(one)));
+}
+
+function goesBack(one: Difference): boolean {
+  return 'from' in one && isMinorOfKubernetes(one) && isOlder(one);
 }
 
 function isOlder({ from, to }: { from: string; to: string }): boolean {
@@ -147,7 +153,7 @@ function obstacleOf(
   if (isMajor && !approveMajor)
     return `${name} would go from Talos ${from} to ${to}, a new major release. To approve that, add --approve-major`;
   // In place, Talos comes first, so it must support the Kubernetes that runs.
-  const first = inPlace && !isMajor ? firstOfSeparateUpgrades(differences) : undefined;
+  const first = inPlace && !isMajor && (metal ?? needs.length === 0) ? firstOfSeparateUpgrades(differences) : undefined;
   if (first && first.talos !== to)
     return (
       `${name} keeps its disks, but Talos ${to} does not support the Kubernetes that it runs. Roll out Kubernetes first, ` +

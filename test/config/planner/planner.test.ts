@@ -118,9 +118,12 @@ describe('how a node gets its release', () => {
       assert.throws(() => steps([both]), /Roll out Kubernetes first.* release v1\.12\.4 --kubernetes v1\.31\.0$/);
     });
 
-    it('refuses in place another Talos together with an older Kubernetes', () => {
+    it('leaves another Talos together with an older Kubernetes to the preflight, unless that would let the node pass', () => {
       const both = node({ kubernetes: { from: 'v1.35.0', to: 'v1.34.1' } });
-      assert.throws(() => steps([both]), /cannot keep its VM.*: Kubernetes v1\.35\.0 -> v1\.34\.1/);
+      const actions = (options: PlanOptions) =>
+        changesOf([both], config, { strategy: 'in-place', ...options }).map(({ action }) => action);
+      assert.deepEqual(actions({}), ['upgrade', 'kubernetes']);
+      assert.throws(() => actions({ unfinished: ['w1'] }), /cannot keep its VM.*: Kubernetes v1\.35\.0 -> v1\.34\.1/);
     });
   });
 

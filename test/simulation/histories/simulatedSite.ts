@@ -31,6 +31,7 @@ const MINUTE = 60_000;
 /** Only a rollout has to report that a killed run has left Flux suspended. */
 const NO_ROLLOUT = 'suspended or not';
 const FLAGS = {
+  strategy: { type: 'string' },
   nodes: { type: 'string', multiple: true },
   replace: { type: 'string', multiple: true },
   set: { type: 'string', multiple: true },
@@ -82,8 +83,10 @@ export class SimulatedHistory implements HistorySite {
         else if (values.clear) this.text = edited(this.text, [{ key: `nodes.${operand}.release`, value: undefined }]);
         if (command !== 'roll') return `exit code 0, ${NO_ROLLOUT}`;
         const maxNodes = values['max-nodes'] !== undefined && { maxNodes: Number(values['max-nodes']) };
+        const { strategy, ...others } = values;
         const flags = withPlanOptions(options.stack, {
-          ...values,
+          ...others,
+          ...(strategy !== undefined && { strategy: strategy as 'auto' | 'in-place' | 'replace' }),
           ...maxNodes,
           // The option takes all words that follow it.
           ...(values.replace && { replace: [...values.replace, ...positionals.slice(1)] }),

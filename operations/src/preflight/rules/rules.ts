@@ -90,6 +90,11 @@ function withApi(
   };
 }
 
+const olderApiServers = withApi((request, state, { unfinished, withOldVm, snapshot }) => {
+  const changes = inOrderOfRun(request.changes, unfinished, withOldVm, snapshot);
+  return apiServerDowngrades({ ...request, changes }, state, unfinished);
+});
+
 function ofVersions(kind: VersionProblem): ClusterRule['find'] {
   return withApi(({ changes }, state, { unfinished, withOldVm, snapshot }) =>
     versionFindings(inOrderOfRun(changes, unfinished, withOldVm, snapshot), state, unfinished).filter(
@@ -164,13 +169,18 @@ export const CLUSTER_RULES: ClusterRule[] = [
   },
   { concerns: 'every run', passedBy: [], find: (request, { snapshot }) => nextBoots(request, snapshot) },
   {
-    concerns: ({ role }) => role === 'controlplane',
+    concerns: ({ role, part }) => role === 'controlplane' && part === undefined,
     commands: ['up', 'roll', 'rollback'],
     passedBy: [],
-    find: withApi((request, state, { unfinished, withOldVm, snapshot }) => {
-      const changes = inOrderOfRun(request.changes, unfinished, withOldVm, snapshot);
-      return apiServerDowngrades({ ...request, changes }, state, unfinished);
-    }),
+    find: olderApiServers,
+  },
+  // The other blockers of an older release in place advise a new VM, which alone would not help.
+  {
+    concerns: ({ part }) => part === 'control plane',
+    commands: ['up', 'roll'],
+    passedBy: ['unfinished node'],
+    hidesOthers: true,
+    find: olderApiServers,
   },
   // The stack file asks for these versions. No unfinished node is the cause, and finishing it would install them.
   { concerns: waitsForCluster, passedBy: ['rollback'], find: ofVersions('unsupported') },

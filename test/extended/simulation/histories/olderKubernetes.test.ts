@@ -48,6 +48,19 @@ describe('an older minor release of Kubernetes on the same etcd', () => {
     assert.deepEqual(['c1', 'c2', 'c3'].map(apiServer), ['v1.34.1', 'v1.34.1', 'v1.34.1']);
   });
 
+  for (const talos of ['v1.12.4', 'v1.12.3'])
+    it(`has that one blocker in place, too, and its printed command works: Talos ${talos}`, async () => {
+      await release('v1.35.0');
+      await ops('roll --max-nodes 4');
+      await ops(`release ${talos} --kubernetes v1.34.1`);
+      set('rollout.strategy', 'in-place');
+      const output = await refused('roll');
+      const codes = (await site.plan())!.blockers.map(({ code }) => code);
+      assert.deepEqual(codes, ['api-server-downgrade'], output);
+      await ops(/prox-ops (roll --strategy replace --set \S+)/.exec(output)![1]!);
+      assert.deepEqual(['c1', 'c2', 'c3'].map(apiServer), ['v1.34.1', 'v1.34.1', 'v1.34.1']);
+    });
+
   it('needs no flag while a control plane still runs it', async () => {
     await release('v1.35.0');
     await ops('roll --max-nodes 2');

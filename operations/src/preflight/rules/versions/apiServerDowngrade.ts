@@ -1,7 +1,7 @@
 import type { Settings } from '../../../runtime/contract/contract.js';
 import { packagePath } from '../../../runtime/files/packagePath.js';
 import { type Finding, findingsAbout, type WayOut } from '../../../runtime/findings/finding.js';
-import { howToAccept } from '../../../runtime/findings/remedy.js';
+import { forSameNodes, howToAccept } from '../../../runtime/findings/remedy.js';
 import { command, withText } from '../../../runtime/findings/ways.js';
 import { CONTROL_PLANE } from '../../../talosForm/places.js';
 import { isAcceptedMissing } from '../../../workloads/accepted.js';
@@ -12,7 +12,7 @@ import { Fleet, parse, type Versioned } from './fleet.js';
 
 const { blocker, warning } = findingsAbout('version');
 
-type Change = Versioned & Pick<NodeChange, 'action' | 'keepsRelease' | 'keepsConfiguration'>;
+type Change = Versioned & Pick<NodeChange, 'action' | 'metal' | 'keepsRelease' | 'keepsConfiguration'>;
 
 /** What decides whether the API servers may go back. */
 export interface DowngradeRequest extends Pick<PreflightRequest, 'command' | 'lastUpgraded'> {
@@ -43,22 +43,30 @@ export function apiServerDowngrades(
     const { name, release } = change;
     const [oldest, next] = [fleet.oldest(fleet.apiServers), parse(release?.kubernetes)];
     fleet.apply(change);
-    // `versionFindings` judges an update in place.
-    if (!release || !oldest || !next || next.minor >= oldest.minor || change.part !== undefined) return [];
+    if (!release || !oldest || !next || next.minor >= oldest.minor) return [];
     const subject = `kubernetes:v1.${oldest.minor}-to-v1.${next.minor}`;
     const about = { node: name, object: 'Kubernetes', found: `${oldest.text} -> ${release.kubernetes}` };
     const way = insteadOfDowngrade(release.talos, oldest.text);
     const path = `from Kubernetes ${oldest.text} to ${release.kubernetes}`;
     if (isAcceptedMissing(subject, settings) || hasJustFailed(name, next.minor)) {
+      // `versionFindings` refuses it in place.
+      if (change.part !== undefined) return [];
       const message = `${name} goes back ${path}, which may not understand what the newer release has written to etcd.`;
       return warning('api-server-downgrade', { ...about, message, next: way });
     }
     return blocker('api-server-downgrade', {
       ...about,
       message: `${name} cannot go back ${path}, because all API servers run the newer release, and the older one may not understand what they have written to etcd.`,
-      next: withText(way, `To take that risk: ${howToAccept([subject])}`),
+      next: withRisk(way, change, subject),
     });
   });
+}
+
+/** No flag allows an older minor release in place. */
+function withRisk(way: WayOut, { part, metal }: Change, subject: string): WayOut {
+  if (part === undefined) return withText(way, `To take that risk: ${howToAccept([subject])}`);
+  const replace = forSameNodes(`roll --strategy replace --set rollout.acceptMissing=${subject}`);
+  return metal ? way : withText(way, `To take that risk, with new VMs: ${replace}`);
 }
 
 /** Even new settings name the images of the node's release, unless a later change gives it that release. */

@@ -135,7 +135,10 @@ function downgrade(
     next:
       role === 'worker'
         ? person(`Keep v1.${now.minor}, or replace the node: ${proxOps(`roll --replace ${name}`)}`)
-        : insteadOfDowngrade(release.talos, found),
+        : withText(
+            insteadOfDowngrade(release.talos, found),
+            `Or give it a new VM: ${proxOps(`roll --replace ${name}`)}`,
+          ),
   });
 }
 

@@ -32,6 +32,7 @@ export function lazyAction<A extends unknown[]>(load: () => Promise<Act<A>>): (.
       if (QUICK_READERS.includes(path)) await (await import('./earlyKey.js')).deriveKeyEarly(options);
       const act = await load();
       announce(command);
+      (await import('../run/outOfGit.js')).setCommandFolder(String(options.cwd ?? '.'));
       if (asksProxmox(path, options)) await (await import('./standIn.js')).announceStandIn(options, isForScript);
       if (!REACTIONS[path]?.inRun && dependsOnSituation(path, options))
         await (await import('./situation/check.js')).checkBeforeStart(path, options);

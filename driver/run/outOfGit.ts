@@ -5,6 +5,8 @@ import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { appendLines } from '@prox-ops/operations/runtime/files/replaceFile';
 import { linkTarget } from '@prox-ops/operations/runtime/files/draft';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { enclosingProject } from '@prox-ops/operations/runtime/files/privateFolder';
+import { modulesWith } from '../../tools/locations';
 import { warn } from '../../tools/print';
 import { messageOf } from './exit';
 import { OWN_FOLDER } from '../../config/run/ownFolder';
@@ -14,9 +16,22 @@ const SIGNS_OF_A_ROOT = ['.git', 'Pulumi.yaml', join('node_modules', 'prox-ops')
 /** Milliseconds. */
 const GIT_TIMEOUT = 10_000;
 
+let commandFolder = '.';
+
+/** Names the folder of `--cwd`, which decides what the project is. */
+export function setCommandFolder(folder: string): void {
+  commandFolder = folder;
+}
+
+/** The project of this command, or the folder that `init` would make one. */
+function ownProject(): string | undefined {
+  const folder = resolve(commandFolder);
+  return enclosingProject(folder) ?? (modulesWith('prox-ops', folder) && folder);
+}
+
 /**
- * Makes Git ignore a file with secrets, if it is in a project or a work tree. Call it before such a file is written, and
- * after one was read. Never throws: it warns of a file that Git would still commit.
+ * Makes Git ignore a file with secrets, if it is in the project. Call it before such a file is written, and after one was
+ * read. Never throws: it warns of a file that Git would still commit, also in another repository.
  */
 export function keepOutOfGit(file: string): void {
   protect(dirname(realPath(file)), basename(realPath(file)), false);
@@ -36,7 +51,7 @@ export function keepRedirectionOutOfGit(descriptor: 0 | 1): void {
 
 /** The same for everything in .prox-ops/. The .gitignore of a project that `init` did not make may not name it. */
 export function keepOwnFolderOutOfGit(project: string): void {
-  keepMatchesOutOfGit(join(project, OWN_FOLDER), '*');
+  protect(realPath(join(project, OWN_FOLDER)), '*', true, project);
 }
 
 /** The same for rollout.snapshotDirectory, with the folders in which a backup takes its snapshot. */
@@ -44,15 +59,20 @@ export function keepSnapshotsOutOfGit(folder: string): void {
   for (const pattern of ['etcd-*.db*', '.backup-*']) keepMatchesOutOfGit(folder, pattern);
 }
 
-function protect(folder: string, name: string, isPattern: boolean): void {
+function protect(folder: string, name: string, isPattern: boolean, project = ownProject()): void {
   const shown = relative(process.cwd(), join(folder, name));
   try {
-    const root = rootOf(folder);
-    if (root === undefined) return;
+    const nearest = rootOf(folder);
+    if (nearest === undefined) return;
+    const own = project !== undefined && isWithin(folder, realPath(project)) ? realPath(project) : undefined;
+    const root = own !== undefined && isWithin(own, nearest) ? own : nearest;
     const steps = relative(root, join(folder, name)).split(sep);
-    if (steps[0] === OWN_FOLDER) return void addLine(join(root, OWN_FOLDER), '*');
     const path = steps.join('/');
-    if (!isIgnored(root, path)) {
+    if (own === undefined) {
+      if (git(root, ...questionAbout(path)) === 1)
+        throw new Error('it is outside the project, and no .gitignore names it');
+    } else if (steps[0] === OWN_FOLDER) return void addLine(join(root, OWN_FOLDER), '*');
+    else if (!isIgnored(root, path)) {
       const line = [
         ...steps.slice(0, -1).map(literal),
         isPattern ? name.split('*').map(literal).join('*') : literal(name),
@@ -76,6 +96,10 @@ function realPath(path: string): string {
   return orUndefined(() => linkTarget(path)) ?? resolve(path);
 }
 
+function isWithin(folder: string, outer: string): boolean {
+  return relative(outer, folder).split(sep)[0] !== '..';
+}
+
 function rootOf(folder: string): string | undefined {
   if (SIGNS_OF_A_ROOT.some((sign) => existsSync(join(folder, sign)))) return folder;
   return dirname(folder) === folder ? undefined : rootOf(dirname(folder));
@@ -96,9 +120,14 @@ function addLine(folder: string, line: string): boolean {
   return true;
 }
 
+/** Git answers with 0 if it ignores the path, with 1 if not, and with 128 outside of a repository. */
+function questionAbout(path: string): string[] {
+  return ['check-ignore', '--quiet', '--no-index', '--', `./${path}`];
+}
+
 /** Undefined if Git is not installed. A folder that is no repository yet borrows an empty one for the question. */
 function isIgnored(root: string, path: string): boolean | undefined {
-  const question = ['check-ignore', '--quiet', '--no-index', '--', `./${path}`];
+  const question = questionAbout(path);
   let status = git(root, ...question);
   if (status === 128) {
     using empty = mkdtempDisposableSync(join(tmpdir(), 'prox-ops-git-'));

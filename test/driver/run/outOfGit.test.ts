@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { generateX25519Identity } from 'age-encryption';
 import { parseDocument } from 'yaml';
 import { secretFrom } from '../../../driver/cli/ask';
 import { saveCredentials } from '../../../driver/cli/commands/clientConfig';
 import { saveAccess } from '../../../driver/features/init/save';
-import { keepOutOfGit, keepSnapshotsOutOfGit } from '../../../driver/run/outOfGit';
+import { keepOutOfGit, keepSnapshotsOutOfGit, setCommandFolder } from '../../../driver/run/outOfGit';
 import { bundleText } from '../../../driver/features/secrets/bundle';
 import { TALOSCONFIG } from '../../../driver/features/secrets/clientConfig';
 import { readCopy, readIdentities, writeCopy } from '../../../driver/features/secrets/copy';
@@ -20,6 +20,12 @@ describe('a file with secrets', function () {
   const at = (name: string): string => join(project.directory, name);
   const git = (...args: string[]): string =>
     execFileSync('git', args, { cwd: project.directory, encoding: 'utf8', stdio: 'pipe' });
+
+  beforeEach(() => {
+    setCommandFolder(project.directory);
+    put('Pulumi.yaml');
+  });
+  afterEach(() => setCommandFolder('.'));
 
   function put(name: string, text = 'a secret'): string {
     mkdirSync(dirname(at(name)), { recursive: true });
@@ -48,7 +54,6 @@ describe('a file with secrets', function () {
   }
 
   it('is ignored under any name that a command writes or reads, before the project is a repository', async () => {
-    put('Pulumi.yaml');
     const bundle = await someSecrets();
     const identity = await generateX25519Identity();
     const text = await output(async () => {
@@ -64,9 +69,10 @@ describe('a file with secrets', function () {
   });
 
   it('is ignored in the folder in which init will make the project', async () => {
-    mkdirSync(at('node_modules/prox-ops'), { recursive: true });
+    rmSync(at('Pulumi.yaml'));
+    put('node_modules/prox-ops/package.json');
     await output(() => secretFrom(put('token.txt'), '--token-file'));
-    assert.deepEqual(committed(), []);
+    assert.deepEqual(committed(), ['node_modules/prox-ops/package.json']);
   });
 
   it('hides no other file, whatever characters its name has', async () => {
@@ -103,7 +109,7 @@ describe('a file with secrets', function () {
     git('init');
     const file = openSync(at('home.yaml'), 'w');
     const script = `require(${JSON.stringify(join(REPOSITORY, 'build/driver/run/outOfGit'))}).keepRedirectionOutOfGit(1)`;
-    execFileSync(process.execPath, ['-e', script], { stdio: ['ignore', file, 'ignore'] });
+    execFileSync(process.execPath, ['-e', script], { cwd: project.directory, stdio: ['ignore', file, 'ignore'] });
     closeSync(file);
     assert.deepEqual(committed(), []);
   });
@@ -116,12 +122,33 @@ describe('a file with secrets', function () {
   });
 
   it('changes nothing outside of a project, or if a pattern covers it already', async () => {
+    rmSync(at('Pulumi.yaml'));
     assert.equal(await output(() => keepOutOfGit(put('kubeconfig'))), '');
     assert.deepEqual(readdirSync(project.directory), ['kubeconfig']);
     put('Pulumi.yaml');
     put('.gitignore', '/kubeconfig*\n');
     assert.equal(await output(() => keepOutOfGit(at('kubeconfig'))), '');
     assert.equal(readFileSync(at('.gitignore'), 'utf8'), '/kubeconfig*\n');
+  });
+
+  it('changes no .gitignore outside the project, and warns if a repository there would commit the file', async () => {
+    setCommandFolder(dirname(put('home/Pulumi.yaml')));
+    const read = (name: string) => output(() => secretFrom(put(name), '--passphrase-file'));
+    assert.deepEqual([await read('phrase.txt'), await read('home-2/phrase.txt')], ['', '']);
+    git('init');
+    assert.match(await read('phrase.txt'), /^Warning: Git may commit \S*phrase\.txt, .*outside the project/);
+    assert.deepEqual(readdirSync(project.directory).sort(), ['.git', 'Pulumi.yaml', 'home', 'home-2', 'phrase.txt']);
+    put('.gitignore', 'phrase.txt\n');
+    assert.equal(await read('phrase.txt'), '');
+  });
+
+  it('is ignored by the folder that will be the project, and not by the repository around it', async () => {
+    git('init');
+    rmSync(at('Pulumi.yaml'));
+    put('node_modules/prox-ops/package.json');
+    setCommandFolder(at('home'));
+    await output(() => keepOutOfGit(put('home/token.txt')));
+    assert.deepEqual(committed(), ['home/.gitignore', 'node_modules/prox-ops/package.json']);
   });
 
   it('gets a warning if Git tracks it, or if it cannot be ignored', async () => {

@@ -24,6 +24,7 @@ import {
   placeAt,
   pruneArchives,
 } from '../../../../../driver/features/backup/store';
+import { setCommandFolder } from '../../../../../driver/run/outOfGit';
 import { REPOSITORY } from '../../../../support/stack-files';
 import { emptyProject, SAMPLE, snapshotOf, whole } from '../../../../driver/features/backup/sample';
 
@@ -127,8 +128,10 @@ describe('an archive', () => {
 
   it('is ignored by Git in a project, with one line for all that it names itself', async () => {
     writeFileSync(join(project.directory, 'Pulumi.yaml'), '');
+    setCommandFolder(project.directory);
     for (const name of ['home.age', named(1), named(2)])
       await writeArchive(SAMPLE, { ...place(), name }, { recipients });
+    setCommandFolder('.');
     assert.equal(readFileSync(join(project.directory, '.gitignore'), 'utf8'), '/home.age\n/*.tar.gz.age*\n');
   });
 

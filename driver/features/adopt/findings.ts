@@ -34,7 +34,7 @@ export function policyWarnings(
 ): Deviation[] {
   return [...Map.groupBy(violations, ({ policy }) => policy)].map(([policy, own]) => {
     const live = [...new Set(own.map(({ message }) => message))].join(' ');
-    const settle = `write this to Pulumi.${stackName}.policies.json: \`{ "${policy}": "advisory" }\``;
+    const settle = `add this entry to Pulumi.${stackName}.policies.json: \`{ "${policy}": "advisory" }\``;
     const message = `The policy ${policy} will refuse \`up\` and \`roll\`. ${live} To accept the cluster as it is, ${settle}`;
     return { what: `policy ${policy}`, live, program: 'refuses every update', settle, message };
   });

@@ -65,7 +65,7 @@ function problemOf(
   const advice = crashed ? 'Repair the OSD that crashes (ceph health detail).' : cephAdvice(codes);
   const remedy =
     curedBy === undefined
-      ? [advice, ...waysAround(ceph, codes)].join(' ')
+      ? [advice, ...waysAround(ceph, codes, accepted)].join(' ')
       : `Repair ${curedBy}, or replace it first: ${proxOps(`roll --replace ${curedBy}`)}`;
   return reporting([health, ...codes.map(withMessage)].join(', ') + crashed, remedy, {
     // A lasting warning among them may be muted in Ceph, and then no longer counts when Ceph has recovered.
@@ -75,7 +75,7 @@ function problemOf(
 }
 
 /** How to continue without a repair. A code that only comes with missing copies is not proposed. */
-function waysAround(ceph: ObjectWithConditions, codes: readonly ReportedCode[]): string[] {
+function waysAround(ceph: ObjectWithConditions, codes: readonly ReportedCode[], accepted: readonly string[]): string[] {
   const proposed = codes.filter((one) => isAcceptable(one) && (!endsByItself(one) || codes.every(isAcceptable)));
   if (!proposed.every(mayBeAccepted)) {
     // Rook shows that an error is muted only when all errors are.
@@ -83,8 +83,9 @@ function waysAround(ceph: ObjectWithConditions, codes: readonly ReportedCode[]):
     return [`If your volumes are not affected: ${errors.map(({ code }) => `ceph health mute ${code}`).join('; ')}`];
   }
   if (proposed.length === 0) return [];
-  const list = proposed.map(({ code }) => code).join(', ');
-  return [`To accept a warning, add to prox-ops:rollout in the stack file: acceptedCephWarnings: [${list}]`];
+  const list = [...new Set([...accepted, ...proposed.map(({ code }) => code)])].join(', ');
+  const verb = accepted.length === 0 ? 'add to' : 'set in';
+  return [`To accept a warning, ${verb} prox-ops:rollout in the stack file: acceptedCephWarnings: [${list}]`];
 }
 
 /** An OSD whose disk is gone crashes for ever. */

@@ -28,7 +28,7 @@ export const unknownDrivers: StorageBackend = (_, cluster) => {
           machine: machineOf(node, cluster),
           why: `prox-ops does not know the CSI driver ${volume.driver}: its last copy may be on ${node}`,
           next: toSave(
-            `if the driver keeps no data on nodes, add to prox-ops:rollout: safeDrivers: ['${volume.driver}']. Otherwise ${BACK_UP}`,
+            `if the driver keeps no data on nodes, add ${volume.driver} to rollout.safeDrivers. Otherwise ${BACK_UP}`,
           ),
           place: 'unknown' as const,
         })),

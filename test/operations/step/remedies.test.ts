@@ -35,7 +35,7 @@ describe('a remedy', () => {
     ]));
 
   it('names the stack file after a command without --set', () =>
-    assert.ok(texts({ name: 'shutdown' }).join().endsWith(`set ${SETTING} in the stack file`)));
+    assert.ok(texts({ name: 'shutdown' }).join().endsWith('add a/b, c to rollout.acceptMissing in the stack file')));
 
   it('names no command of a rollout for a host or a shutdown', () => {
     for (const name of ['host drain', 'host resume'])

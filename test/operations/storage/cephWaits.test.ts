@@ -117,6 +117,8 @@ describe('Rook-Ceph: the plan and the steps agree', () => {
   it('name the setting that accepts another warning, but never accept missing copies', async () => {
     warns({ MON_DISK_LOW: '' });
     assert.match(await home.plan(['w1'], KEEPS_DISK), /^blocker .*acceptedCephWarnings: \[MON_DISK_LOW\]$/);
+    home.world.set({ acceptedCephWarnings: ['OSDMAP_FLAGS'] });
+    assert.match(await home.plan(['w1'], KEEPS_DISK), /acceptedCephWarnings: \[OSDMAP_FLAGS, MON_DISK_LOW\]$/);
     home.world.set({
       acceptedCephWarnings: ['MON_DISK_LOW', 'PG_DEGRADED'],
       expendableVolumes: ['*/*', 'default/osd.*'],

@@ -1,10 +1,9 @@
 import type { Settings } from '../contract/contract.js';
-import { shellWord } from '../shellWord.js';
 import { named } from '../words.js';
 import { type Finding, refuseBlockers } from './finding.js';
 import { LOSS_CODES } from './findingCodes.js';
 import { covers, entriesNamed, isBound } from './lossNames.js';
-import { proxOps, runningCommand, withSetting } from './remedy.js';
+import { proxOps, runningCommand, withEntries } from './remedy.js';
 import { person, withText } from './ways.js';
 
 type Acceptance = Pick<Settings, 'expendableVolumes'>;
@@ -60,11 +59,14 @@ function withGentlerWay(loss: Finding): Finding {
 
 /** @param entries those of `rollout.expendableVolumes`, of which none accepts these names. */
 export function howToAcceptLoss(names: readonly string[], entries: readonly string[]): string {
-  const once = withSetting(shellWord(`rollout.expendableVolumes=${names.join(',')}`));
+  const sameName = names.flatMap((name) => entriesNamed(name, entries));
+  // The line takes the place of the one that the stack file has.
+  const kept = entries.filter((entry) => isBound(entry) || !sameName.includes(entry));
+  const verb = entries.length === 0 ? 'add to' : 'set in';
   return [
-    ...whyNotAccepted(names.flatMap((name) => entriesNamed(name, entries))),
-    `Only if you accept the loss of that data: ${once}`,
-    `Or add to prox-ops:rollout in the stack file: ${listSetting('expendableVolumes', names)}`,
+    ...whyNotAccepted(sameName),
+    `Only if you accept the loss of that data: ${withEntries('rollout.expendableVolumes', names)}`,
+    `Or ${verb} prox-ops:rollout in the stack file: ${listSetting('expendableVolumes', [...kept, ...names])}`,
   ].join('\n');
 }
 

@@ -1,4 +1,5 @@
 import { type Environment, runContext, type RunningCommand } from '../contract/runContext.js';
+import { shellWord } from '../shellWord.js';
 
 /** What to do about a problem. Text is shown as it is, so it must be right whichever command runs. */
 export type Remedy = string | NextAction;
@@ -72,14 +73,25 @@ export function forSameNodes(words: string, command = runningCommand()): string 
 
 /** How the user continues with this setting, `KEY=VALUE`. */
 export function withSetting(setting: string, command = runningCommand()): string {
-  // After a refused rollback, `roll` would not roll anything back.
-  if (!offers(command, '--set') || command.name === 'rollback') return `set ${setting} in the stack file`;
+  if (!takesSettings(command)) return `set ${setting} in the stack file`;
   return resumes(command) ? `the same command with --set ${setting}` : forSameNodes(`roll --set ${setting}`, command);
+}
+
+/** After a refused rollback, `roll` would not roll anything back. */
+function takesSettings(command: RunningCommand): boolean {
+  return offers(command, '--set') && command.name !== 'rollback';
+}
+
+/** The same for further entries of a list. `--set` adds them, but a list that is set in the stack file would lose its others. */
+export function withEntries(key: string, entries: readonly string[], command = runningCommand()): string {
+  return takesSettings(command)
+    ? withSetting(shellWord(`${key}=${entries.join(',')}`), command)
+    : `add ${entries.join(', ')} to ${key} in the stack file`;
 }
 
 /** How the user accepts these and nothing else. */
 export function howToAccept(subjects: readonly string[], command = runningCommand()): string {
-  return withSetting(`rollout.acceptMissing=${[...new Set(subjects)].join(',')}`, command);
+  return withEntries('rollout.acceptMissing', [...new Set(subjects)], command);
 }
 
 /**

@@ -16,7 +16,17 @@ describe('a loss of data', () => {
   it('blocks even if its rule reports a warning, and shows the line for what is not named yet', () => {
     const { severity, effect, lost, next } = decided(['home/photos', 'home/films'], 'home/films');
     assert.deepEqual([severity, effect, lost], ['blocker', 'data loss', ['home/photos']]);
-    assert.match(next?.text ?? '', /--set rollout\.expendableVolumes=home\/photos\n.*: \['home\/photos'\]$/);
+    assert.match(next?.text ?? '', /--set rollout\.expendableVolumes=home\/photos\n/);
+  });
+
+  it('has the earlier entries in its line for the stack file, except those that it says to remove', () => {
+    const lineFor = (name: string, ...entries: string[]) =>
+      decided([name], ...entries)
+        .next?.text.split('\n')
+        .at(-1);
+    assert.match(lineFor('emptyDir:a/b') ?? '', /^Or add .*: expendableVolumes: \['emptyDir:a\/b'\]$/);
+    assert.match(lineFor('emptyDir:a/b', 'emptyDir:c/d') ?? '', /^Or set .*: \['emptyDir:c\/d', 'emptyDir:a\/b'\]$/);
+    assert.match(lineFor('a/b@5d41402a', 'a/b', 'ci/*') ?? '', /: \['ci\/\*', 'a\/b@5d41402a'\]$/);
   });
 
   it('gives a script that follows advice nothing to edit or run', () => {

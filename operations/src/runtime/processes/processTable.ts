@@ -18,13 +18,15 @@ export function lookAtProcess(pid: number): RunningProcess | undefined {
 }
 
 /** All processes that can be seen from here. */
-export function allProcesses(): (Pick<RunningProcess, 'parent' | 'session'> & { pid: number })[] {
+export function allProcesses(): (Pick<RunningProcess, 'parent' | 'session' | 'command'> & { pid: number })[] {
   if (process.platform !== 'linux') {
     const table =
-      orUndefined(() => execFileSync('ps', ['-A', '-o', 'pid=', '-o', 'ppid='], { encoding: 'utf8' })) ?? '';
-    return [...table.matchAll(/(\d+) +(\d+)/g)].map(([, pid, parent]) => ({
+      orUndefined(() => execFileSync('ps', ['-A', '-o', 'pid=', '-o', 'ppid=', '-o', 'comm='], { encoding: 'utf8' })) ??
+      '';
+    return [...table.matchAll(/^ *(\d+) +(\d+) *(.*)$/gm)].map(([, pid, parent, program = '']) => ({
       pid: Number(pid),
       parent: Number(parent),
+      command: program.replace(/^.*\//, ''),
     }));
   }
   return readdirSync('/proc')

@@ -58,8 +58,14 @@ function decoded(bytes: Buffer, encoding: string, what: string): string {
   const decoder = new TextDecoder(encoding, { fatal: true, ignoreBOM: encoding === 'utf-8' });
   const text = orUndefined(() => decoder.decode(bytes));
   // UTF-16 without a mark is valid UTF-8, in which every second character is NUL.
-  if (text !== undefined && !text.slice(0, 2).includes('\0')) return text;
-  throw new Unreadable(`${what} in UTF-8`, `${bytes.includes(0) ? 'UTF-16' : 'another encoding'}. Save it as UTF-8`);
+  if (text !== undefined && !text.includes('\0')) return text;
+  throw new Unreadable(`${what} in UTF-8`, `${encodingOf(bytes)}. Save it as UTF-8 without a byte order mark`);
+}
+
+function encodingOf(bytes: Buffer): string {
+  if (!bytes.includes(0)) return 'another encoding';
+  const line = bytes.toString('latin1', 0, bytes.indexOf(0)).split('\n').length;
+  return line === 1 ? 'UTF-16' : `UTF-16 from line ${line} on, as PowerShell appends it with >>`;
 }
 
 function readBytes(path: string, what: string, limit: number, mayBePipe = false): Buffer {

@@ -19,7 +19,8 @@ export interface ReadYaml {
 
 /** @param schema `failsafe` keeps each value as text. @throws Unreadable with the line and the cause. */
 export function yamlDocuments(saved: string, schema: 'core' | 'failsafe' = 'core'): ReadYaml {
-  const text = saved.replaceAll(/\r\n?/g, '\n');
+  // Files that were joined keep their byte order marks, which would become part of a key.
+  const text = saved.replaceAll(/\r\n?/g, '\n').replaceAll('\n\ufeff', '\n');
   const lineOf = (offset: number): number => text.slice(0, offset).split('\n').length;
   const unreadable = ({ offset, expected, found, message }: Misreading): Unreadable =>
     new Unreadable(expected, `${found} (line ${lineOf(offset)})`, `Line ${lineOf(offset)}: ${message}`);

@@ -53,6 +53,12 @@ describe('the reader of YAML', () => {
     assert.deepEqual(kubernetesValues(text), [{ base: { a: 1, b: 2 }, own: { a: 1, b: 3, mode: 256, debug: false } }]);
   });
 
+  it('ignores the byte order marks of files that were joined, but not one within a value', () => {
+    for (const between of ['---\n\ufeff', '\ufeff---\n', '---\r\n\ufeff# second\r\n'])
+      for (const read of [documentsIn, kubernetesValues])
+        assert.deepEqual(read(`\ufeffa: 1\n${between}b: |\n  \ufeffc\n`), [{ a: 1 }, { b: '\ufeffc\n' }]);
+  });
+
   it('warns of a patch that does not mean what it shows, and reads it as before', () => {
     const doubts: string[] = [];
     const text = `a: !${SECRET}\nb:\n  c:\u00a0d\n`;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { parse } from 'yaml';
 import { ciliumRelease } from '../../config/addOns/ciliumRelease';
@@ -9,6 +9,8 @@ import { documentsIn } from '../../config/reading/patchText';
 import { readSavedText } from '../../config/reading/textFile';
 import { parsePins } from '../../config/shapes/pins';
 import { passphrasesFrom, secretFrom } from '../../driver/cli/ask';
+import { readTextFile } from '../../config/reading/textFile';
+import { passphraseProblem } from '../../driver/engine/pulumi/engineFailure';
 import { passphraseIn } from '../../driver/engine/project/passphrase';
 import { findKubeconfig, findTalosconfig } from '../../driver/features/inspect/credentials';
 import { readTalosconfig } from '../../driver/features/power/access';
@@ -80,6 +82,23 @@ describe('a file that a user brings', () => {
   it('is refused as a secret if its encoding is not known', () => {
     writeFileSync(file(), Buffer.from('grüne Äpfel', 'latin1'));
     assert.throws(() => secretFrom(file(), 'backupPassphrase'), /Save it as UTF-8/);
+  });
+
+  it('is refused with the line at which PowerShell has appended UTF-16', () => {
+    writeFileSync(file(), Buffer.concat([Buffer.from('a: 1\r\nb: 2\r\n'), Buffer.from('c: 3\r\n', 'utf16le')]));
+    for (const read of [() => readTextFile(file(), 'a patch', 1), () => secretFrom(file(), 'backupPassphrase')])
+      assert.throws(read, /UTF-16 from line 3 on.*Save it as UTF-8/);
+  });
+
+  it('is named as the cause of a wrong passphrase if it has a byte order mark or UTF-16', () => {
+    const messageFor = (saved: string | Buffer): string => {
+      writeFileSync(file(), saved);
+      const environment = { PULUMI_CONFIG_PASSPHRASE_FILE: basename(file()) };
+      return passphraseProblem('incorrect passphrase', environment, folder.path)?.message ?? '';
+    };
+    assert.match(messageFor('\ufeffcorrect horse'), /begins with a byte order mark/);
+    assert.match(messageFor(SAVED_FORMS['UTF-16']!('correct horse')), /has UTF-16.* without a byte order mark/);
+    assert.match(messageFor('correct horse'), /this stack's secrets\.$/);
   });
 
   it('still opens an archive that an earlier release has encrypted with its garbled text', () => {

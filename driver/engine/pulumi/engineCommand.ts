@@ -177,7 +177,7 @@ function runOf(command: string, timeout: number, leavesState = false): Run {
       const finish = ({ code, signal: killedBy, stdout, stderr }: EndedProgram): void => {
         if (code === 0) return resolve(resultOf(code, stderr, stdout.replace(/\r?\n$/, '')));
         const how = killedBy === null ? `pulumi ${args[0]} failed` : endedBy(String(args[0]), killedBy);
-        reject(passphraseProblem(stderr, env) ?? failed(code ?? NOT_STARTED, `${how}\n${stderr}\n${stdout}`));
+        reject(passphraseProblem(stderr, env, cwd) ?? failed(code ?? NOT_STARTED, `${how}\n${stderr}\n${stdout}`));
       };
       ended
         .finally(() => {

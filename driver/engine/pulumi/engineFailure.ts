@@ -1,4 +1,6 @@
-import { basename } from 'node:path';
+import { readFileSync, statSync } from 'node:fs';
+import { basename, resolve } from 'node:path';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { type CommandError, StoppedBeforeChange } from '../../run/exit';
 
 const NEXT = 'The current steps may be half done. Next: run the same command again, it continues from there.';
@@ -104,8 +106,15 @@ function withoutFrame(message: string): string {
   return inner.trim().replace(FAILED_TASK, 'Proxmox could not $1 VM $3 on $2: ');
 }
 
-/** @returns a clear error if the CLI could not decrypt the stack's secrets; it has changed nothing then. */
-export function passphraseProblem(output: string, environment: NodeJS.ProcessEnv): CommandError | undefined {
+/**
+ * @param directory in which the CLI ran.
+ * @returns a clear error if the CLI could not decrypt the stack's secrets; it has changed nothing then.
+ */
+export function passphraseProblem(
+  output: string,
+  environment: NodeJS.ProcessEnv,
+  directory: string,
+): CommandError | undefined {
   const wrong = output.includes('incorrect passphrase');
   if (!wrong && !output.includes('passphrase must be set')) return undefined;
   const variables = 'PULUMI_CONFIG_PASSPHRASE or PULUMI_CONFIG_PASSPHRASE_FILE';
@@ -116,9 +125,21 @@ export function passphraseProblem(output: string, environment: NodeJS.ProcessEnv
       : 'PULUMI_CONFIG_PASSPHRASE';
   return new StoppedBeforeChange(
     wrong
-      ? `The passphrase in ${used} is not the one that encrypted this stack's secrets.`
+      ? `The passphrase in ${used} is not the one that encrypted this stack's secrets.${hiddenCharacters(environment, directory)}`
       : `This stack's secrets cannot be read without their passphrase. Set ${variables}.`,
   );
+}
+
+/** What an editor does not show of the passphrase's file, and Pulumi takes for a part of the passphrase. */
+function hiddenCharacters(environment: NodeJS.ProcessEnv, directory: string): string {
+  const { PULUMI_CONFIG_PASSPHRASE: phrase, PULUMI_CONFIG_PASSPHRASE_FILE: file = '' } = environment;
+  const path = resolve(directory, file);
+  // A pipe was read already, and would block.
+  const text = orUndefined(() => (phrase === undefined && statSync(path).isFile() ? readFileSync(path, 'utf8') : ''));
+  const save = 'Save it as UTF-8 without a byte order mark.';
+  if (text?.includes('\0')) return ` The file has UTF-16, which Pulumi does not decode. ${save}`;
+  if (!text?.startsWith('\ufeff')) return '';
+  return ` The file begins with a byte order mark (BOM), which Pulumi takes for a part of the passphrase. ${save}`;
 }
 
 /** Replaces the many messages about a killed engine or provider with one line that names the next step. */

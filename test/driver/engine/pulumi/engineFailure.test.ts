@@ -96,13 +96,13 @@ describe('driver: the message of an interrupted update', () => {
 
   it('names the variable with a wrong passphrase, and both if there is none', () => {
     const named = (output: string, environment: NodeJS.ProcessEnv) =>
-      passphraseProblem(output, environment)?.message.match(/PULUMI_\w+/g);
+      passphraseProblem(output, environment, '.')?.message.match(/PULUMI_\w+/g);
     const wrong = 'error: getting stack configuration: get stack secrets manager: incorrect passphrase';
     assert.deepEqual(named(wrong, { PULUMI_CONFIG_PASSPHRASE: 'a' }), ['PULUMI_CONFIG_PASSPHRASE']);
     assert.deepEqual(named(wrong, {}), ['PULUMI_CONFIG_PASSPHRASE_FILE']);
     const none = 'error: passphrase must be set';
     assert.deepEqual(named(none, {}), ['PULUMI_CONFIG_PASSPHRASE', 'PULUMI_CONFIG_PASSPHRASE_FILE']);
-    assert.equal(passphraseProblem('error: no stack', {}), undefined);
+    assert.equal(passphraseProblem('error: no stack', {}, '.'), undefined);
   });
 
   it('names the key of the stack file if the chart of an add-on cannot be loaded', () => {

@@ -259,7 +259,7 @@ export class TalosCli {
 
   /** Returns when the container has ended. The kubelet starts it again. @param id NAMESPACE/POD:CONTAINER[:ID] */
   async stopContainer(address: string, id: string): Promise<void> {
-    await this.write(address, ['restart', '--kubernetes', id], SLOW);
+    await this.write(address, ['restart', '--namespace', 'cri', id], SLOW);
   }
 
   /** The static pods that its kubelet should run. Those of the control plane exist only while it has etcd. */
@@ -320,7 +320,7 @@ export class TalosCli {
 
   /** The last lines of a service's log. @param source a service, or a container as NAMESPACE/POD:CONTAINER. */
   async logs(address: string, source: string): Promise<string[]> {
-    const container = source.includes('/') ? ['--kubernetes'] : [];
+    const container = source.includes('/') ? ['--namespace', 'cri'] : [];
     const text = await this.read(address, ['logs', source, ...container, '--tail', '1000'], QUICK);
     // talosctl prints the escape character of a colour as four characters.
     return stripVTControlCharacters(text.replaceAll('\\x1b[', '\x1b['))

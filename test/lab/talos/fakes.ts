@@ -1,3 +1,5 @@
+import { clientKubeconfig } from '../../../lab/kubernetes/pki.js';
+import { loadAuthority } from '../../../lab/world/certificates.js';
 import { randomUUID } from 'node:crypto';
 import type {
   ClusterPki,
@@ -138,11 +140,8 @@ export class FakeKubernetes implements Kubernetes {
   }
 
   async adminKubeconfig(): Promise<string> {
-    const cluster = { name: 'lab', cluster: { server: this.pki?.endpoint ?? this.world.network.control } };
-    const context = { name: 'admin@lab', context: { cluster: 'lab', user: 'admin@lab' } };
-    const users = [{ name: 'admin@lab', user: {} }];
-    const kinds = { apiVersion: 'v1', kind: 'Config', 'current-context': context.name };
-    return JSON.stringify({ ...kinds, clusters: [cluster], contexts: [context], users });
+    const { ca, endpoint } = this.pki!;
+    return clientKubeconfig(await loadAuthority(ca.crt, ca.key), 'lab', endpoint, { commonName: 'admin' });
   }
 
   nodeReady(node: string): boolean {

@@ -17,14 +17,14 @@ describe('talos: maintenance mode and first configuration', () => {
     site.start('empty', 30);
     await maintenance('empty');
     await site.eventually('get', 'machinestatus', '--insecure', '-n', site.address(30));
-    const [status, reset, version, secure] = await Promise.all([
+    const [status, secrets, version, secure] = await Promise.all([
       insecure(30, 'get', 'machinestatus'),
-      insecure(30, 'reset', '--wait=false'),
+      insecure(30, 'get', 'machineconfig'),
       insecure(30, 'version'),
       site.run('version', '-n', site.address(30), '-e', site.address(30)),
     ]);
     assert.match(status.stdout, /maintenance/);
-    assert.match(reset.stderr, /PermissionDenied desc = not authorized/);
+    assert.match(secrets.stderr, /PermissionDenied desc = not authorized/);
     assert.match(version.stdout, /Tag: +v1\.13\.0/);
     assert.match(secure.stderr, /x509: certificate signed by unknown authority/);
   });
@@ -52,7 +52,7 @@ describe('talos: maintenance mode and first configuration', () => {
     await maintenance('old');
     const apply = (last: number, mode: string) =>
       insecure(last, 'apply-config', '-f', site.configuration('old', 'worker'), '--mode', mode, '--dry-run');
-    await site.eventually('get', 'machinestatus', '--insecure', '-n', site.address(31));
+    await site.until('it answers', async () => (await insecure(31, 'version')).stderr.includes('Unimplemented'));
     assert.match((await apply(31, 'no-reboot')).stderr, /Unimplemented.*--mode='no-reboot' is not supported/);
     for (const answer of [await apply(31, 'auto'), await apply(30, 'no-reboot')])
       assert.equal(answer.code, 0, answer.stderr);

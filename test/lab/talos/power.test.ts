@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { TalosCli } from '../../../operations/src/clients/talos.js';
 import { getEventListeners } from 'node:events';
 import { mock } from 'node:test';
 import { EmulatedBoot } from '../../../lab/talos/boot.js';
@@ -104,13 +105,11 @@ describe('talos: reboot, shutdown and upgrade, tracked by the real talosctl', ()
     site.start('older', 12, { image: { schematic: site.schematic, version: 'v1.12.4' } });
     await site.configure('older', 12, 'worker');
     await site.until('it runs', () => site.running().includes('older'));
-    const pull = (image: string) => site.run('image', 'pull', image, '--namespace', 'system', '-n', site.address(12));
-    const pulled = await pull(installer('v1.12.5'));
-    assert.equal(pulled.code, 0, pulled.stderr);
-    const none = await pull('factory.talos.dev/nocloud-installer/none:v1.12.5');
-    assert.equal(none.code, 1);
-    assert.match(
-      none.stderr,
+    const pull = (image: string) =>
+      new TalosCli(site.read('generated/talosconfig'), site.talosctlPath).pullImage(site.address(12), image);
+    await pull(installer('v1.12.5'));
+    await assert.rejects(
+      pull('factory.talos.dev/nocloud-installer/none:v1.12.5'),
       /code = NotFound desc = error pulling image: 1 error\(s\) occurred:\s+failed to pull image/,
     );
   });

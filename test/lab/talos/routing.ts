@@ -27,12 +27,12 @@ async function talosconfigFor(site: Site, ...roles: string[]): Promise<string> {
 
 /** Tests for call forwarding and roles. */
 export function routing(site: () => Site): void {
-  it('combines the replies of several nodes, and warns when one is unreachable', async () => {
+  it('combines the replies of several nodes, and names one that is unreachable', async () => {
     const all = [1, 4].map((last) => site().address(last));
     const both = await site().ok('version', '-n', all.join());
     assert.equal(both.stdout.match(/NODE: /g)?.length, 2);
     const some = await site().run('version', '-n', [...all, site().address(99)].join());
-    assert.equal(some.code, 0, 'talosctl succeeds when some of the nodes answer');
+    assert.deepEqual([some.code, some.stdout.match(/NODE: /g)?.length], [1, 2]);
     assert.match(some.stderr, new RegExp(String.raw`127\.${testBase(103)}\.67\.99.*code = Unavailable`));
     const none = await site().run('version', '-n', site().address(99));
     assert.equal(none.code, 1);

@@ -114,11 +114,11 @@ export class Site {
   private async generate(): Promise<void> {
     const hostname = 'apiVersion: v1alpha1\nkind: HostnameConfig\nhostname: placeholder\nauto: off\n';
     writeFileSync(this.file('hostname.patch'), hostname);
-    await this.ok('gen', 'secrets', '-o', this.file('secrets.yaml'));
+    await this.ok('gen', 'secrets', '--talos-version', VERSION, '-o', this.file('secrets.yaml'));
     await this.ok(
       ...['gen', 'config', 'lab', `https://${this.address(20)}:6443`, '--with-secrets', this.file('secrets.yaml')],
       ...['--kubernetes-version', '1.34.1', '--config-patch', `@${this.file('hostname.patch')}`],
-      ...['--output-dir', this.file('generated')],
+      ...['--talos-version', VERSION, '--output-dir', this.file('generated')],
     );
     const talosconfig = this.file('generated/talosconfig');
     await this.ok('config', 'endpoint', this.address(1), '--talosconfig', talosconfig);

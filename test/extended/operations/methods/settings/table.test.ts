@@ -64,11 +64,11 @@ describe('the table of Talos settings', () => {
 
   it('has a row for each document kind and field of the pinned talosctl', () => {
     assert.deepEqual(withoutRow(), []);
-    const renamed = (text: string) => text.replaceAll(/"(ZswapConfig|wakeOnLan|extraMounts)"/g, '"$1New"');
+    const renamed = (text: string) => text.replaceAll(/"(ZswapConfig|wakeOnLan|nodeAddressSortAlgorithm)"/g, '"$1New"');
     assert.deepEqual(withoutRow(renamed), [
       'ZswapConfigNew',
       'EthernetConfig.wakeOnLanNew',
-      'machine.kubelet.extraMountsNew',
+      'machine.features.nodeAddressSortAlgorithmNew',
     ]);
   });
 

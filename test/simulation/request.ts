@@ -34,6 +34,8 @@ export interface RollRequest {
   metal?: string[];
   /** Both slots have the same releases, and only their own installers. Needs the method `upgrade`. */
   ownInstallers?: true;
+  /** The nodes run Talos 1.15, which reports etcd in another way, and get a patch release of it. */
+  newestTalos?: true;
   /** `linstor.alwaysEvacuate` */
   alwaysEvacuate?: true;
   /** The VMs of these nodes are resources of Proxmox HA. */

@@ -37,6 +37,7 @@ export class StackFile {
     metal = [],
     alwaysEvacuate,
     ownInstallers,
+    newestTalos,
     storages,
   }: RollRequest) {
     if (method === 'upgrade' || method === 'kubernetes') {
@@ -47,6 +48,10 @@ export class StackFile {
       const images = 'images: { standard: { installer: registry.example.org/build-$1:v1.12.4 } }';
       this.edit(/\b([ab]): \{ talos.*\}/g, `$1: { talos: v1.12.4, kubernetes: v1.34.1, ${images} }`);
       this.edit('strategy: in-place', 'strategy: auto');
+    }
+    if (newestTalos) {
+      this.edit(/a: \{ talos.*\}/, 'a: { talos: v1.15.0, kubernetes: v1.38.0 }');
+      this.edit(/b: \{ talos.*\}/, 'b: { talos: v1.15.1, kubernetes: v1.38.0 }');
     }
     if (changesSettings(method) || method === 'history') this.edit('strategy: replace', 'strategy: auto');
     if (method === 'history') {

@@ -1,18 +1,22 @@
 import { availableParallelism } from 'node:os';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
+import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { local } from '@pulumi/command';
 import * as pulumi from '@pulumi/pulumi';
 import * as talos from '@pulumiverse/talos';
 import semver from 'semver';
 import { limitAsync } from 'es-toolkit/promise/limitAsync';
 import { withoutOwnValues } from '../config/machines/alikeNodes';
-import { contractOf } from '../config/releases/contract';
 import { installerImage, type NodePlan } from '../config/plan';
 import { withoutDecrypted } from '../config/reading/sops';
 import { patchLayers } from '../config/machines/machinePatches';
-import { renderablePatches, validatablePart, withNewParts } from '../config/machines/newDocuments';
+import { renderedConfiguration } from '../config/machines/talosctl';
+import { mergedDocuments } from '../config/reading/merged';
+import { patchText } from '../config/reading/patchText';
 import { CONFIGURATION_INPUTS } from './configurationInputs';
+import { hasMocks } from './lifecycle/hooks';
 import type { NodeTemplates, SharedArgs } from './nodeTemplates';
+import { provideTalosctl, secretsFile } from './talosctl';
 import type { TalosSecrets } from './talosSecrets';
 
 export interface TalosNodeArgs extends SharedArgs {
@@ -73,33 +77,24 @@ export function nextSchematic({ node, templates }: TalosNodeArgs): pulumi.Output
   return kept === undefined ? templates.schematicId(node.variant) : pulumi.output(kept);
 }
 
-/** A node's machine configuration, validated by talosctl. Secret. All changes of the node must depend on it. */
+/** A node's machine configuration, rendered and validated by talosctl. Secret. All changes of the node must depend on it. */
 export function machineConfiguration(args: TalosNodeArgs, parent: pulumi.Resource): pulumi.Output<string> {
-  const { config, endpoint, node, secrets, talos: provider } = args;
+  const { config, endpoint, node, secrets } = args;
   const inputs = pulumi.secret(pulumi.all([secrets.machineSecrets, nextSchematic(args)]));
   return inputs.apply(async ([machineSecrets, schematic]) => {
     // An update of only other resources may run before the secrets exist (prox-ops adopt). No node changes in it.
     const { cluster } = (machineSecrets as Partial<talos.types.output.machine.MachineSecrets> | undefined) ?? {};
     if (typeof cluster?.id !== 'string') return '';
+    const patches = patchLayers(config, node, installerImage(config, schematic, node.release.talos, node));
+    if (!hasMocks()) await provideTalosctl();
     try {
-      const patches = patchLayers(config, node, installerImage(config, schematic, node.release.talos, node));
-      const { machineConfiguration: rendered } = await talos.machine.getConfiguration(
-        {
-          clusterName: config.cluster.name,
-          clusterEndpoint: endpoint,
-          machineType: node.role,
-          machineSecrets,
-          talosVersion: `${contractOf(config, node.release)}.0`,
-          kubernetesVersion: (node.inPlace?.controlPlane ?? node.release.kubernetes).replace(/^v/, ''),
-          configPatches: renderablePatches(patches, node.release.talos),
-          docs: false,
-          examples: false,
-        },
-        { parent, provider },
-      );
-      const whole = withNewParts(rendered, patches, config, node);
-      await validateOnce(whole, args, parent);
-      return whole;
+      const text = hasMocks()
+        ? mergedDocuments([{ version: 'v1alpha1' }, ...patches])
+            .map(patchText)
+            .join('---\n')
+        : await renderInTurn(config, node, { secrets: secretsFile(machineSecrets), patches, endpoint });
+      await validateOnce(text, args, parent);
+      return text;
     } catch (error) {
       // The engine is gone, because the error of another resource has ended the update.
       if (pulumi.isGrpcError(error as Error)) throw error;
@@ -115,22 +110,23 @@ const validated = new WeakMap<TalosSecrets, Map<string, Promise<void>>>();
 function validateOnce(text: string, { node, secrets }: TalosNodeArgs, parent: pulumi.Resource): Promise<void> {
   const known = validated.get(secrets) ?? new Map<string, Promise<void>>();
   const kind = withoutOwnValues(text, node);
-  const validation = known.get(kind) ?? validate(validatablePart(text, node.release.talos), parent);
+  const validation = known.get(kind) ?? validate(text, parent);
   validated.set(secrets, known.set(kind, validation));
   return validation;
 }
 
-/** One validation for each core. One needs 60 MB of memory: a large cluster must not start all of them at once. */
+/** One talosctl for each core. One needs 60 MB of memory: a large cluster must not start all of them at once. */
+const renderInTurn = limitAsync(renderedConfiguration, availableParallelism());
 const runInTurn = limitAsync(local.run, availableParallelism());
 
 /**
- * A plan validates all nodes before a rollout changes the first one. Other previews work without talosctl. The mode is
+ * A plan validates all nodes before a rollout changes the first one. Other previews save that time. The mode is
  * `cloud` because the nodes use the nocloud platform.
  */
 async function validate(text: string, parent: pulumi.Resource): Promise<void> {
   if (pulumi.runtime.isDryRun() && runContext().planOnly !== true) return;
   // The pipe is needed because standard input is a socket, and talosctl cannot open /dev/stdin on one.
-  const command = 'cat | "${PROX_OPS_TALOSCTL:-talosctl}" validate --mode cloud --config /dev/stdin';
+  const command = `cat | ${shellWord(process.env.PROX_OPS_TALOSCTL || 'talosctl')} validate --mode cloud --config /dev/stdin`;
   await runInTurn({ command, stdin: text, logging: 'none' }, { parent });
 }
 
@@ -138,6 +134,7 @@ async function validate(text: string, parent: pulumi.Resource): Promise<void> {
 function invalid(node: string, error: unknown): pulumi.RunError {
   const reason = (error instanceof Error ? error.message : String(error))
     .replace(/^invocation of \S+ returned an error: /, '')
+    .replace(/^generating .*\n/, '')
     .replace(/^exit status \d+: running .*\n/, '')
     .replace(/\n\s*\n/g, '\n')
     .trim();

@@ -7,6 +7,7 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { addedNewParts } from '@prox-ops/operations/talosForm/documents';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import * as pulumi from '@pulumi/pulumi';
+import { validatesFor } from '../config/machines/talosctl';
 import type { NodePlan } from '../config/plan';
 import type { StackConfig } from '../config/schema';
 import { textIn, awaitOutput, resourceHook } from './lifecycle/hooks';
@@ -33,7 +34,8 @@ export function permanentSettingsGuard(
     const talos = new TalosCli(await awaitOutput(talosconfig));
     const before = await talos.machineConfiguration(address).catch(() => stored);
     if (before === '') return;
-    const unaccepted = isPreview && stored === '' && readsNewForm(release.talos) ? addedNewParts(before, next) : [];
+    const isUnchecked = readsNewForm(release.talos) && !validatesFor(release.talos);
+    const unaccepted = isPreview && stored === '' && isUnchecked ? addedNewParts(before, next) : [];
     if (unaccepted.length > 0)
       await pulumi.log.warn(
         `No Talos has accepted ${named(unaccepted)} for ${name}, which is down if its new VM refuses that. ` +

@@ -6,7 +6,7 @@ import { appendedLists } from '../patches/appended';
 import { missingDns, unchosenKubeProxy, loadBalancerLabel } from '../patches/services';
 import { documentsForControlPlanes } from '../patches/ineffective';
 import { selectorsWithoutMatch } from '../patches/diskSelectors';
-import { repeatedInterfaces } from '../patches/interfaces';
+import { overriddenMtus, repeatedInterfaces } from '../patches/interfaces';
 import { overriddenKeys } from '../patches/overriddenKeys';
 import { overwrittenSettings } from '../patches/overwritten';
 import { missingKernelArguments } from '../patches/kernelArguments';
@@ -30,6 +30,7 @@ export function configWarnings(config: StackConfig): Problem[] {
     ...overwrittenSettings(config),
     ...overriddenKeys(config),
     ...appendedLists(config),
+    ...overriddenMtus(config),
     ...repeatedInterfaces(config),
     ...missingKernelArguments(config),
     ...installersWithoutDigest(config),

@@ -3,6 +3,7 @@ import { vmHardware } from '../machines/vmHardware';
 import { hasSecureBoot } from '../nodes/images';
 import { schematicText } from '../nodes/variants';
 import type { NodePlan } from '../plan';
+import { contractOf, hasDocumentForm } from '../releases/contract';
 import type { StackConfig } from '../schema';
 import { jsonDigest } from '../nodes/optionalDevices';
 
@@ -20,6 +21,7 @@ export function machineDigest(config: StackConfig, node: NodePlan): string {
     hasSecureBoot(config, variant),
     machinePatches(config, node, ''),
     node.metal ? undefined : vmHardware({ ...config, proxmox }, node),
+    ...[contractOf(config, release)].filter(hasDocumentForm),
   ];
   return jsonDigest(parts);
 }

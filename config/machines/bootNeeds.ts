@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net';
 import type { BootNeed } from '@prox-ops/operations/runtime/contract/contract';
 import { hostOf, shortForm } from '../values/ip';
-import { patchLayers } from './machinePatches';
+import { tracedLayers } from './machinePatches';
 import { planCluster, type NodePlan } from '../plan';
 import type { StackConfig } from '../schema';
 
@@ -39,7 +39,7 @@ export function bootNeeds(config: StackConfig): BootNeed[] {
 
 /** Talos appends the lists of several patches. */
 function needsOf(config: StackConfig, node: NodePlan): Need[] {
-  const layers = patchLayers(config, node, '') as Layer[];
+  const layers = tracedLayers(config, node, '').map(({ patch }) => patch) as Layer[];
   const at = (port: number, lists: unknown[]): Need['servers'] =>
     lists.flat().flatMap((host) => (typeof host === 'string' ? { host: canonical(host), port } : []));
   const nameservers = layers.map(({ machine }) => machine?.network?.nameservers);

@@ -1,4 +1,4 @@
-import { contractOf, hasHostnameDocument } from '../releases/contract';
+import { contractOf, hasDocumentForm, hasHostnameDocument } from '../releases/contract';
 import { hostOf } from '../values/ip';
 import { patchText } from '../reading/patchText';
 import { patchInOlderForm } from '../reading/translated';
@@ -9,8 +9,9 @@ import { patchesOf } from '../nodes/bootConfiguration';
 import { taintsOf } from '../values/taints';
 import { getsNvidiaSetup } from '../nodes/variants';
 import { installDisk } from '../nodes/vmArguments';
+import { documentLayers } from './documentForm';
 import { nicEntries } from './nics';
-import { olderLayers, type OlderLayer } from './olderLayers';
+import { olderLayers, type Layer } from './olderLayers';
 import { intoOwnDocuments } from './ownDocuments';
 import { installerOnPlatform } from './platform';
 import { withNodeValues } from './variables';
@@ -40,18 +41,33 @@ function writtenPatches(config: StackConfig, node: NodePlan, installer: string):
   return patches.filter((patch) => Object.keys(patch).length > 0) as Mapping[];
 }
 
-/** The patches that make a node's machine configuration, in the older form, each with the one that it comes from. */
-export function tracedLayers(config: StackConfig, node: NodePlan, installer: string): OlderLayer[] {
+/** What the patches of a node mean, in the older form under every contract. So a rule knows a setting in one place. */
+export function tracedLayers(config: StackConfig, node: NodePlan, installer: string): Layer[] {
   const layers = olderLayers(writtenPatches(config, node, installer), node.role).map(({ patch, written }) => ({
     patch: withNodeValues(config.cluster, node, patch),
     written,
   }));
+  return withOwnDocuments(layers);
+}
+
+/** The patches that render a node's machine configuration, in the form of its contract. */
+export function renderedLayers(config: StackConfig, node: NodePlan, installer: string): Layer[] {
+  const contract = contractOf(config, node.release);
+  if (!hasDocumentForm(contract)) return tracedLayers(config, node, installer);
+  const layers = writtenPatches(config, node, installer).map((written) => ({
+    patch: withNodeValues(config.cluster, node, written),
+    written,
+  }));
+  return withOwnDocuments(documentLayers(layers, contract, node));
+}
+
+function withOwnDocuments(layers: Layer[]): Layer[] {
   const moves = intoOwnDocuments(layers.map(({ patch }) => patch)).map(mapping);
   return [...layers, ...moves.map((patch) => ({ patch, written: patch }))];
 }
 
 export function patchLayers(config: StackConfig, node: NodePlan, installer: string): object[] {
-  return tracedLayers(config, node, installer).map(({ patch }) => patch);
+  return renderedLayers(config, node, installer).map(({ patch }) => patch);
 }
 
 /** The patches as YAML, each translated separately. For digests: only `patchLayers` renders what Talos means. */
@@ -62,7 +78,8 @@ export function machinePatches(config: StackConfig, node: NodePlan, installer: s
   return [...patches, ...intoOwnDocuments(patches)].map(patchText);
 }
 
-function clusterPatch({ cluster, talos }: StackConfig, { role }: NodePlan): object {
+function clusterPatch(config: StackConfig, { role, release }: NodePlan): object {
+  const { cluster, talos } = config;
   const {
     presets = true,
     kubelet: { extraArgs },
@@ -72,6 +89,8 @@ function clusterPatch({ cluster, talos }: StackConfig, { role }: NodePlan): obje
   // Only control planes read the CNI and kube-proxy.
   const hasCni = presets || role === 'controlplane';
   const disabled = cluster.cni !== 'flannel';
+  // Nodes of an older contract have the default, too.
+  const namesProxy = disabled ? hasCni : presets && !hasDocumentForm(contractOf(config, release));
   return {
     machine: withoutEmpty({
       network: { ...(nameservers.length > 0 && { nameservers }), ...(presets && { disableSearchDomain: true }) },
@@ -91,7 +110,7 @@ function clusterPatch({ cluster, talos }: StackConfig, { role }: NodePlan): obje
         podSubnets: inOrder(cluster, cluster.podSubnets, cluster.ipv6?.podSubnet),
         serviceSubnets: inOrder(cluster, cluster.serviceSubnets, cluster.ipv6?.serviceSubnet),
       },
-      ...((presets || (hasCni && disabled)) && { proxy: { disabled } }),
+      ...(namesProxy && { proxy: { disabled } }),
     },
   };
 }

@@ -1,5 +1,6 @@
-import { documentsOf, rewritten } from '@prox-ops/operations/talosForm/documents';
+import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import {
+  describePart,
   isNewDocument,
   nameOf,
   newParts,
@@ -14,31 +15,54 @@ import { patchesOf } from '../nodes/bootConfiguration';
 import type { NodePlan } from '../plan';
 import { mergedDocuments } from '../reading/merged';
 import { patchText } from '../reading/patchText';
-import type { Mapping } from '../reading/values';
+import { listOf, mapping, valueAt, withValueAt, type Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
-import { isDescribed, routeOf } from './aroundRenderer';
 import { withNewValues, withZeros } from './lostValues';
+import { routeOf } from './newPartRoutes';
 import { withoutConflicts } from './newSections';
-import { withoutStandIns, withStandIns } from './standIns';
+import { withStandIns } from './standIns';
+
+/*
+ * Under a contract up to v1.13, the main document has the sections that newer documents replace, so patches are rendered in the
+ * older form. What Talos 1.13 does not know is added afterwards. Running nodes have exactly these bytes: do not change them.
+ */
 
 const isAround =
   (talos: string) =>
   (part: NewPart): boolean =>
     routeOf(part, talos) !== 'refused';
 
-/** The patches that the Talos provider and talosctl can render. `withNewParts` adds the rest to their result. */
-export function renderablePatches(patches: object[], talos: string): string[] {
+/** The patches for talosctl. `withNewParts` adds the rest to its result. */
+export function olderPatchTexts(patches: object[], talos: string): string[] {
   return withoutNewParts(withStandIns(patches).patches, isAround(talos))
     .filter((patch) => Object.keys(patch).length > 0)
+    .map(withAllDomains)
     .map(patchText);
 }
 
+/** Talos 1.13 appends search domains, and omits an empty list. Later releases replace them, and keep it. */
+function withAllDomains(patch: Mapping, index: number, all: Mapping[]): Mapping {
+  const path = ['searchDomains', 'domains'];
+  if (patch['kind'] !== 'ResolverConfig' || !Array.isArray(valueAt(patch, path))) return patch;
+  const merged = mergedDocuments(all.slice(0, index + 1)).find(({ kind }) => kind === patch['kind']);
+  const domains = listOf(valueAt(merged, path));
+  return mapping(withValueAt(patch, path, domains.length === 0 ? undefined : domains));
+}
+
+/** Names what talosctl may know, and this release does not. */
+export function unreadableParts(patches: object[], talos: string): string[] {
+  return mergedDocuments(patches).flatMap((document) =>
+    newParts(document)
+      .filter((part) => !isAround(talos)(part))
+      .map((part) => describePart(part, document)),
+  );
+}
+
 /**
- * Completes a rendered configuration with what the renderer does not know, and with the values that it has omitted. An older
+ * Completes a rendered configuration with the new parts, and with the values that talosctl has omitted. An older
  * release gets only what has an older form, so a rollback works. If nothing is missing, the text stays as it is.
  */
-export function withNewParts(output: string, patches: object[], config: StackConfig, node: NodePlan): string {
-  const rendered = withoutStandIns(output, patches);
+export function withNewParts(rendered: string, patches: object[], config: StackConfig, node: NodePlan): string {
   const { talos } = node.release;
   const [own, wanted, given] = [patches as Mapping[], mergedDocuments(patches), documentsOf(rendered)];
   const completed = given.map((document) => {
@@ -65,17 +89,4 @@ export function patchForRole({ role }: NodePlan, documents: Mapping[]): Mapping[
  */
 function takesZeros({ kind }: Mapping, talos: string): boolean {
   return readsNewForm(talos) || (kind !== undefined && semver.minor(talos) >= 13);
-}
-
-/** The part of a node's machine configuration that the pinned talosctl can validate. */
-export function validatablePart(configuration: string, talos: string): string {
-  // A field that we have never seen may take the place of one that the renderer requires.
-  const isForNode = (document: Mapping): boolean =>
-    'kind' in document && newParts(document).some((part) => isAround(talos)(part) && !isDescribed(part));
-  return rewritten(configuration, (documents) =>
-    withoutNewParts(
-      documents.filter((one) => !isForNode(one)),
-      isAround(talos),
-    ),
-  );
 }

@@ -1,3 +1,4 @@
+import { newParts } from '@prox-ops/operations/talosForm/newParts';
 import { DEFAULT_AUTHORIZERS, DISCOVERY, FLANNEL_DEFAULTS, FORMS } from '@prox-ops/operations/talosForm/places';
 import { listOf, mapping, valueAt, withValueAt, type Mapping } from '../reading/values';
 
@@ -101,7 +102,7 @@ export function withoutConflicts([first = {}, ...others]: Mapping[]): Mapping[] 
     return value;
   };
   const hasFlannel = valueAt(main, ['cluster', 'network', 'cni', 'name']) === 'flannel';
-  const wanted = others.filter(({ kind }) => hasFlannel || kind !== 'KubeFlannelCNIConfig');
+  const wanted = withHostDns(others, first, take).filter(({ kind }) => hasFlannel || kind !== 'KubeFlannelCNIConfig');
   const due = Object.entries(SECTIONS).filter(([needed]) => wanted.some(({ kind }) => kind === needed));
   const sections = [...new Set(due.map(([, section]) => section))].flatMap((section) => section(take, main));
   const sameAs = (one: Mapping) => (other: Mapping) => one['kind'] === other['kind'] && one['name'] === other['name'];
@@ -110,6 +111,23 @@ export function withoutConflicts([first = {}, ...others]: Mapping[]): Mapping[] 
     ...sections.map((section) => ({ apiVersion: 'v1alpha1', ...section, ...wanted.find(sameAs(section)) })),
     ...wanted.filter((one) => !sections.some(sameAs(one))),
   ];
+}
+
+/** Only a ResolverConfig has the newer fields of host DNS, like `logLevel`. */
+function withHostDns(documents: Mapping[], main: Mapping, take: Take): Mapping[] {
+  if (!newParts(main).some(({ setting }) => setting.startsWith('machine.features.hostDNS.'))) return documents;
+  const resolver = documents.find(({ kind }) => kind === 'ResolverConfig');
+  // Talos refuses that document next to these, too.
+  const [nameservers, domains, disableDefault] = ['nameservers', 'searchDomains', 'disableSearchDomain'].map((name) =>
+    take(`machine.network.${name}`),
+  );
+  const older = {
+    ...(nameservers !== undefined && { nameservers: listOf(nameservers).map((address) => ({ address })) }),
+    ...((domains ?? disableDefault) !== undefined && { searchDomains: { domains, disableDefault } }),
+  };
+  const hostDNS = take('machine.features.hostDNS');
+  const whole = { apiVersion: 'v1alpha1', kind: 'ResolverConfig', ...older, ...resolver, hostDNS };
+  return [...documents.filter((one) => one !== resolver), whole];
 }
 
 function isBare(section: unknown): boolean {

@@ -5,8 +5,8 @@ import { mergedDocuments } from '../reading/merged';
 import { patchInOlderForm } from '../reading/translated';
 import { isDeletion, mapping, valueAt, withValueAt, type Mapping } from '../reading/values';
 
-/** A patch in the older form, and the patch that it comes from. */
-export interface OlderLayer {
+/** A patch in the form that its reader needs, and the patch that it comes from. */
+export interface Layer {
   patch: Mapping;
   written: Mapping;
 }
@@ -15,7 +15,7 @@ export interface OlderLayer {
  * The patches of a node in the older form. That form has other rules for merging and deleting, so Talos' rules for the
  * documents of 1.14 come first.
  */
-export function olderLayers(patches: Mapping[], role: string): OlderLayer[] {
+export function olderLayers(patches: Mapping[], role: string): Layer[] {
   const layers = patches.flatMap((written, index) => {
     const form = formOf(written);
     if (!form || form.late) return { patch: written, written };
@@ -30,7 +30,7 @@ export function olderLayers(patches: Mapping[], role: string): OlderLayer[] {
 }
 
 /** Wherever its patch is. A document that is an entry of a list keeps its place. */
-function winsOverMain({ patch, written }: OlderLayer): boolean {
+function winsOverMain({ patch, written }: Layer): boolean {
   const { isOwn, fields } = formOf(written) ?? {};
   return fields !== undefined && isOwn?.(written) === true && !('kind' in patch);
 }

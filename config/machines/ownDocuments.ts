@@ -1,3 +1,4 @@
+import { mainDocument } from '@prox-ops/operations/talosForm/mainDocument';
 import { mergedDocuments } from '../reading/merged';
 import { mapping, valueAt, withValueAt, type Mapping } from '../reading/values';
 
@@ -19,7 +20,7 @@ export function intoOwnDocuments(patches: object[]): object[] {
     convert = (one: unknown): unknown => one,
   ): object[] => {
     const [source, target] = [`machine.${from}`.split('.'), to.split('.')];
-    const value = valueAt(documents[0], source);
+    const value = valueAt(mainDocument(documents), source);
     // Talos accepts `false`, and a node that has it must not change.
     if (document === undefined || value === false || value === undefined) return [];
     const isSet = valueAt(document, target) !== undefined || 'ptp' in document;

@@ -124,10 +124,33 @@ function defaultRoute(route: unknown): number[] {
   return [familyOf(gateway)];
 }
 
+/** MTUs of the stack file that Talos does not get, because a patch has another one for the same NIC. */
+export function overriddenMtus(config: StackConfig): Problem[] {
+  return inLayers(config, (layers, { name, nics }) => {
+    const aliases = layers.map(({ patch }) => patch).filter(({ kind }) => kind === 'LinkAliasConfig');
+    const links = layers.flatMap(({ patch, at }) => {
+      const entries = patch['kind'] === 'LinkConfig' ? [{ ...patch, interface: patch['name'] }] : entriesOf(patch);
+      return entries.map((entry: Mapping) => ({ link: entry.interface ?? entry.deviceSelector, mtu: entry.mtu, at }));
+    });
+    return nics.flatMap(({ mac, mtu, network, trunks }, index) => {
+      const isOfNic = (link: unknown): boolean => selects(link, { mac: mac.toLowerCase(), index }, aliases);
+      const last = links.findLast(
+        (one) => one.at && one.mtu !== undefined && one.link !== undefined && isOfNic(one.link),
+      );
+      if (mtu === undefined || !last?.at || Number(last.mtu) === mtu) return [];
+      const key = `${trunks ? 'trunk' : network === undefined ? 'cluster' : `networks.${network}`}.mtu`;
+      const text = (nodes: string): string =>
+        `Talos keeps the MTU ${String(last.mtu)} on ${nodes}, because this patch overrides ${key}, which is ${mtu}.`;
+      const remedy = `Set mtu: ${mtu} in the patch, or remove that line.`;
+      return new Problem(last.at, `the MTU ${mtu}`, String(last.mtu), text, { remedy, nodes: [name] });
+    });
+  });
+}
+
 const MAC = /(?:[0-9a-f]{2}:){5}[0-9a-f]{2}/;
 
 /** @param link a name, an alias or a selector. A selector without a hardware address is taken to match the first NIC. */
-function selects(link: unknown, { mac, index }: OwnLink, aliases: Mapping[]): boolean {
+function selects(link: unknown, { mac, index }: Pick<OwnLink, 'mac' | 'index'>, aliases: Mapping[]): boolean {
   const alias = aliases.find(({ name }) => name === link || String(name).replace('%d', '0') === link);
   if (typeof link === 'string' && !alias) {
     // Proxmox puts the NICs into the PCI slots from 18 on.

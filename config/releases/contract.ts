@@ -13,9 +13,20 @@ export function newestContract(talos: string): Contract {
   return readable.at(-1) ?? CONTRACTS[0];
 }
 
-/** Stack files from before this key follow the release, until `prox-ops release` fixes the contract. */
+/** The same among those that have the settings of Kubernetes in the main document. */
+export function newestOlderContract(talos: string): Contract {
+  const newest = newestContract(talos);
+  return hasDocumentForm(newest) ? 'v1.13' : newest;
+}
+
+/** Stack files from before this key follow the release within the older form, until `prox-ops release` fixes the contract. */
 export function contractOf({ talos }: Pick<StackConfig, 'talos'>, release: Pick<Release, 'talos'>): Contract {
-  return talos.contract ?? newestContract(release.talos);
+  return talos.contract ?? newestOlderContract(release.talos);
+}
+
+/** Since v1.14, Talos generates documents in place of most sections of the main one. */
+export function hasDocumentForm(contract: Contract): boolean {
+  return semver.gte(`${contract}.0`, '1.14.0');
 }
 
 /** Since v1.12, the hostname is in a separate document, which older releases do not know. */

@@ -1,5 +1,5 @@
 import semver from 'semver';
-import { hasHostnameDocument } from '../releases/contract';
+import { hasDocumentForm, hasHostnameDocument } from '../releases/contract';
 import { Problem } from '../problem';
 import type { Release, Slot, StackConfig } from '../schema';
 import { isSupportedKubernetes, OLDEST_TALOS } from '../releases/versions';
@@ -39,14 +39,15 @@ export const RELEASE_RULES: StackFileRule[] = [
 
   rule(['talos', 'releases'], function* ({ talos: { contract }, releases }) {
     if (contract === undefined || !hasHostnameDocument(contract)) return;
+    const oldest = hasDocumentForm(contract) ? contract : 'v1.12';
     for (const [slot, { talos }] of filled({ releases }))
-      if (semver.lt(talos, '1.12.0-alpha.0'))
+      if (semver.lt(talos, `${oldest}.0-alpha.0`))
         yield new Problem(
           ['releases', slot, 'talos'],
-          `Talos v1.12 or newer, because talos.contract is ${contract}`,
+          `Talos ${oldest} or newer, because talos.contract is ${contract}`,
           talos,
           `Talos ${talos} cannot read the machine configuration, because talos.contract is ${contract}. ` +
-            'Use Talos v1.12 or newer.',
+            `Use Talos ${oldest} or newer.`,
         );
   }),
 

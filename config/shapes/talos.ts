@@ -17,7 +17,7 @@ export const patch = z.record(text, z.unknown());
 export const patches = z.array(patch).default([]);
 
 /** Talos releases whose form of the machine configuration prox-ops writes. */
-export const CONTRACTS = ['v1.10', 'v1.11', 'v1.12', 'v1.13'] as const;
+export const CONTRACTS = ['v1.10', 'v1.11', 'v1.12', 'v1.13', 'v1.14', 'v1.15'] as const;
 export type Contract = (typeof CONTRACTS)[number];
 
 export const talos = z
@@ -25,7 +25,7 @@ export const talos = z
     contract: oneOf(...CONTRACTS)
       .optional()
       .describe(
-        'Talos minor release whose form the machine configurations have. Keep that of the first build: newer releases read it, too. Default: follows the release until `prox-ops release` sets it.',
+        'Talos minor release whose form the machine configurations have. Keep that of the first build: newer releases read it, too. Default: follows the release up to v1.13, until `prox-ops release` sets it.',
       ),
     imageFactory: url('https', 'http').default('https://factory.talos.dev').describe('Image factory for boot images.'),
     imageFormat: oneOf('qcow2', 'raw')

@@ -31,7 +31,7 @@ const FREE_TEXT = /^(contents?|manifest|env|environment|variables|\w*[hH]eaders|
 const PUBLIC_PLACE = /\b((env|httpHeaders)\.name$|no_proxy$|env\.valueFrom\.|pluginConfig\.args\.)/i;
 const ADDRESS = /^([\w-]+=)?(\w+:\/\/[\w.-]+(:\d+)?\/?|(\d+(\.\d+){3}([:/]\d+)?,?)+)$/;
 /** A word like `DoT`, a duration, a size or a share. */
-const HARMLESS = /^(.{0,4}|(\d{1,5}(\.\d+)? ?(ms|[smh%]|[kKMGT]i?B))+)$/;
+const HARMLESS = /^(.{0,4}|(\d{1,5}(\.\d+)? ?(ms|[smh%]|[kKMGT]i?B|[KMGT]i))+)$/;
 const MAYBE_ASSIGNED = /((token|secret|passw(or)?d|passphrase|key)\w*|(?<![a-z])(pass|pwd|psk))=/i;
 /** A login without a password is a token, and a query may be a signature. */
 const URL_WITH_ACCESS = /:\/\/([^/\s]+@|\S*\?\S+=)/;

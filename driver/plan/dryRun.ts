@@ -60,7 +60,7 @@ export function configurationRefusal(name: string, reason: string): Record<'mess
 }
 
 /**
- * talosctl cannot validate what it does not know, so a node does. Nothing is known if none can answer.
+ * talosctl may be newer than the node, and cannot see its disks, so a node validates, too. Nothing is known if none can answer.
  * @param node `talos` gets this configuration, and `next` is its Talos after the run. @throws Blocked if Talos refuses it.
  */
 export async function refuseInvalid(

@@ -8,7 +8,7 @@ import semver from 'semver';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { root } from '../../tools/locations';
 import { secretAdvice } from '../../config/advice/secrets';
-import { newestContract } from '../../config/releases/contract';
+import { contractOf } from '../../config/releases/contract';
 import { heldNodes } from '../../config/releases/held';
 import { isSameRelease, oppositeOf } from '../../config/releases/slots';
 import { withOverrides, withSlots } from '../../config/run/overrides';
@@ -172,7 +172,7 @@ export function releaseEdits(
   // An invalid version is reported with all other problems before the file is written.
   const valid = semver.valid(release.talos) !== null;
   if (config.talos.contract === undefined && active && valid && semver.gt(release.talos, active.talos))
-    edits.push([['talos', 'contract'], newestContract(active.talos)]);
+    edits.push([['talos', 'contract'], contractOf(config, active)]);
   // A node was kept on its release because of the active one, which is history now.
   for (const [name, held] of Object.entries(config.nodes))
     if (held.release === inactive) edits.push([['nodes', name, 'release'], undefined]);
@@ -218,7 +218,7 @@ export function setOnlyRelease(
       ...slotEdits(slot, { talos, kubernetes }),
       [['releases', slot, 'images'], images],
     ]);
-    const contract = config.talos.contract ?? newestContract(active?.talos ?? talos);
+    const contract = contractOf(config, active ?? { talos });
     await writeIfValid(path, [...edits, [['talos', 'contract'], contract]]);
   });
 }

@@ -1,18 +1,19 @@
 import { uniqBy } from 'es-toolkit/array/uniqBy';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { toolErrorLine } from '@prox-ops/operations/runtime/processes/toolError';
-import { tracedLayers } from '../../config/machines/machinePatches';
-import type { OlderLayer } from '../../config/machines/olderLayers';
+import { ended } from '@prox-ops/operations/runtime/words';
+import { renderedLayers, tracedLayers } from '../../config/machines/machinePatches';
+import type { Layer } from '../../config/machines/olderLayers';
 import { ineffectiveValues } from '../../config/patches/ineffective';
 import { adviceOn, nameOfKind, unfilledSettings } from '../../config/patches/placeholders';
 import { patchPaths } from '../../config/reading/expand';
 import { withoutDecrypted } from '../../config/reading/sops';
-import { mapping } from '../../config/reading/values';
+import { mapping, type Mapping } from '../../config/reading/values';
 import { installerImage, planCluster, type NodePlan } from '../../config/plan';
 import { grouped, Problem } from '../../config/problem';
 import type { StackConfig } from '../../config/schema';
 import { remembered } from '../run/remembered';
-import { newSecrets, renderMachine, TalosRefusal } from './renderMachine';
+import { newSecrets, renderMachine, TalosRefusal, warningsOf } from './renderMachine';
 
 const bundles = new Map<string, Promise<string>>();
 
@@ -29,48 +30,78 @@ export function isEncrypted(patch: object): boolean {
  * @returns a problem for each refusal. @throws Error if talosctl does not work.
  */
 export async function refusedPatches(config: StackConfig): Promise<Problem[]> {
-  const secrets = await secretsOfNoCluster();
-  const { nodes } = planCluster(config);
-  const refusalsOf = (node: NodePlan, layers: { patch: object }[]): Promise<string[]> =>
-    renderMachine(
-      config,
-      node,
-      secrets,
-      layers.map(({ patch }) => patch),
-      { validate: true },
-    ).then(
+  const refusals = await traced(config, (rendering) =>
+    rendering.then(warningsOf).then(
       () => [],
       onError([TalosRefusal], ({ message }) => refusalsIn(message)),
+    ),
+  );
+  return refusals.map(({ remark, node, at = ['nodes', node], patch }) => {
+    const found = withHint(remark);
+    const text = `${placeholderHint(patch)}Talos refuses these settings for ${node}: ${found}`;
+    return new Problem(at, `settings that Talos accepts for ${node}`, `this error: ${found}`, text);
+  });
+}
+
+/** What `talosctl validate` warns of because of a patch of the stack file. Call it only if talosctl refuses no patch. */
+export async function talosWarnings(config: StackConfig): Promise<Problem[]> {
+  // Without a later patch, an earlier one may be incomplete.
+  const warnings = await traced(config, (rendering) =>
+    rendering.then(warningsOf).catch(onError([TalosRefusal], () => [])),
+  );
+  return warnings.flatMap(({ remark, at }) => {
+    if (!at) return [];
+    const found = withHint(oneLine(remark));
+    return new Problem(
+      at,
+      'settings without a warning of Talos',
+      found,
+      `Talos warns of these settings: ${ended(found)}`,
     );
+  });
+}
+
+/** Something that talosctl says about the configuration of a node, and the patch that causes it. */
+interface Remark {
+  remark: string;
+  node: string;
+  /** Undefined if talosctl says it also without the patches of the stack file. */
+  at: PropertyKey[] | undefined;
+  patch: Mapping;
+}
+
+/** Talos names no patch. It is the last one without which a remark goes. */
+async function traced(
+  config: StackConfig,
+  remarksOn: (rendering: Promise<string>) => Promise<string[]>,
+): Promise<Remark[]> {
+  const secrets = await secretsOfNoCluster();
   const paths = patchPaths(config);
-  const problems = new Map<string, Problem>();
-  for (const node of oneOfEachKind(nodes)) {
-    let layers = checkedLayers(config, node);
-    const own = layers.filter(({ written }) => paths.has(written));
-    const refusals = own.length === 0 ? [] : (await refusalsOf(node, layers)).filter((one) => !problems.has(one));
-    // Talos names no patch. It is the last one without which a refusal goes.
-    const places = new Map<string, OlderLayer>();
-    for (const layer of own.reverse()) {
-      if (places.size === refusals.length) break;
-      layers = layers.filter((other) => other !== layer);
-      const left = await refusalsOf(node, layers);
-      for (const gone of refusals.filter((one) => !places.has(one) && !left.includes(one))) places.set(gone, layer);
-    }
-    for (const refusal of refusals) {
-      const { written = {}, patch = {} } = places.get(refusal) ?? {};
-      const found = withHint(refusal);
-      problems.set(
-        refusal,
-        new Problem(
-          paths.get(written) ?? ['nodes', node.name],
-          `settings that Talos accepts for ${node.name}`,
-          `this error: ${found}`,
-          `${placeholderHint(patch)}Talos refuses these settings for ${node.name}: ${found}`,
+  const remarks = new Map<string, Remark>();
+  for (const node of oneOfEachKind(planCluster(config).nodes)) {
+    const remarksFor = (layers: Layer[]): Promise<string[]> =>
+      remarksOn(
+        renderMachine(
+          config,
+          node,
+          secrets,
+          layers.map(({ patch }) => patch),
         ),
       );
+    let layers = checked(renderedLayers, config, node);
+    const own = layers.filter(({ written }) => paths.has(written));
+    const open = new Set(own.length === 0 ? [] : await remarksFor(layers)).difference(remarks);
+    for (const remark of open) remarks.set(remark, { remark, node: node.name, at: undefined, patch: {} });
+    for (const layer of own.reverse()) {
+      if (open.size === 0) break;
+      layers = layers.filter((other) => other !== layer);
+      for (const remark of open.difference(new Set(await remarksFor(layers)))) {
+        remarks.set(remark, { remark, node: node.name, at: paths.get(layer.written), patch: layer.patch });
+        open.delete(remark);
+      }
     }
   }
-  return [...problems.values()];
+  return [...remarks.values()];
 }
 
 /** The values of patches that the rendered configurations do not have. Call it only if talosctl refuses no patch. */
@@ -79,16 +110,16 @@ export async function lostValues(config: StackConfig): Promise<Problem[]> {
   const paths = patchPaths(config);
   const problems: Problem[] = [];
   for (const node of oneOfEachKind(planCluster(config).nodes)) {
-    const layers = checkedLayers(config, node).map(({ patch, written }) => ({ patch, at: paths.get(written) }));
+    const layers = checked(tracedLayers, config, node).map(({ patch, written }) => ({ patch, at: paths.get(written) }));
     if (!layers.some(({ at }) => at)) continue;
-    const patches = layers.map(({ patch }) => patch);
+    const patches = checked(renderedLayers, config, node).map(({ patch }) => patch);
     problems.push(...ineffectiveValues(layers, await renderMachine(config, node, secrets, patches)));
   }
   return grouped(problems);
 }
 
-function checkedLayers(config: StackConfig, node: NodePlan): ReturnType<typeof tracedLayers> {
-  const all = tracedLayers(config, node, installerImage(config, 'schematic', node.release.talos, node));
+function checked(layersOf: typeof tracedLayers, config: StackConfig, node: NodePlan): Layer[] {
+  const all = layersOf(config, node, installerImage(config, 'schematic', node.release.talos, node));
   return all.filter(({ patch }) => !isEncrypted(patch));
 }
 
@@ -111,9 +142,22 @@ function oneLine(stderr: string): string {
   );
 }
 
-function withHint(refusal: string): string {
-  const collides = /already|both/.test(refusal) && /hostname/i.test(refusal);
-  return collides ? `${refusal}. Remove that line, because the name of a node is its hostname` : refusal;
+/** The first that fits. */
+const HINTS: [RegExp, string][] = [
+  [
+    /(already|both).*hostname|hostname.*(already|both)/is,
+    'Remove that line, because the name of a node is its hostname',
+  ],
+  [/\.machine\.install\.extensions/, 'No node gets these extensions. List them in talos.extensions'],
+  [
+    /(already|also) (set|configured|present) in (the )?v1alpha1|conflicts with .*v1alpha1/i,
+    'Write that section as its document. A setting that the document lacks needs talos.contract: v1.13',
+  ],
+];
+
+function withHint(remark: string): string {
+  const [, hint] = HINTS.find(([pattern]) => pattern.test(remark)) ?? [];
+  return hint === undefined ? remark : `${ended(remark)} ${hint}`;
 }
 
 /** Talos only says that the value has the wrong form. */

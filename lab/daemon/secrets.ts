@@ -1,5 +1,6 @@
 import { parse, parseAllDocuments } from 'yaml';
 import type { Secret } from '../monitor/index.js';
+import { withoutNewerDocuments } from '../talos/newer-documents.js';
 import type { ClusterPki } from '../world/world.js';
 
 /** Paths of the secrets in a machine configuration (v1alpha1). */
@@ -18,7 +19,9 @@ const MACHINE_SECRETS = [
 
 /** The Talos secrets in a machine configuration, for the monitor to scan for. Keys are returned as base64 and PEM. */
 export function machineSecrets(configuration: string): Secret[] {
-  const documents = parseAllDocuments(configuration).map((document) => document.toJS() as unknown);
+  const documents = parseAllDocuments(withoutNewerDocuments(configuration)).map(
+    (document) => document.toJS() as unknown,
+  );
   const main = documents.find((document) => at(document, 'version') === 'v1alpha1');
   return MACHINE_SECRETS.flatMap((path) => {
     const value = at(main, path);

@@ -38,19 +38,22 @@ export function whyReboot(current: MachineConfiguration, next: MachineConfigurat
 }
 
 /** Settings that cannot hurt a running machine. A worker's taints are a setting of its kubelet. */
-const HARMLESS = ['nodeLabels', 'nodeAnnotations', 'nodeTaints', 'install', 'kubelet.extraConfig.registerWithTaints'];
+const HARMLESS =
+  /^(\.machine\.(node(Labels|Annotations|Taints)|install|kubelet\.extraConfig\.registerWithTaints)|KubeNodeConfig\.(labels|annotations|taints)|KubeletConfig\.config\.registerWithTaints|UnattendedInstallConfig)$/;
 
 /** Talos has this value also without the key, and `talosctl gen config` leaves it out. */
 const DEFAULT_CNI = '.cluster.network.cni.name="flannel"';
 
 /** Differs if any other setting does. Comments, the order of keys and empty sections do not count. */
 export function settingsDigest({ text }: MachineConfiguration): string {
-  const documents = parseAllDocuments(text).map((document) => settingsOf(document.toJS(), '').join('\n'));
+  const documents = parseAllDocuments(text)
+    .map((document) => document.toJS() as { kind?: string } | null)
+    .map((document) => settingsOf(document, document?.kind ?? '').join('\n'));
   return createHash('sha256').update(documents.sort().join('\n')).digest('hex').slice(0, 16);
 }
 
 function settingsOf(value: unknown, path: string): string[] {
-  if (value === null || HARMLESS.some((key) => path === `.machine.${key}`)) return [];
+  if (value === null || HARMLESS.test(path)) return [];
   if (typeof value !== 'object') return [`${path}=${JSON.stringify(value)}`].filter((one) => one !== DEFAULT_CNI);
   return Object.entries(value)
     .flatMap(([key, inner]) => settingsOf(inner, `${path}.${key}`))

@@ -1,4 +1,5 @@
-import { parseAllDocuments } from 'yaml';
+import { documentsOf } from '@prox-ops/operations/talosForm/documents';
+import { mainDocument } from '@prox-ops/operations/talosForm/mainDocument';
 import { memoize } from 'es-toolkit/function/memoize';
 
 /** The fields of a Talos machine configuration that policies read. */
@@ -10,14 +11,8 @@ export interface MachineConfig {
   };
 }
 
-/**
- * The first document with a `machine` section. Talos allows documents of other kinds in the same file. Each text is parsed once,
- * because several policies read it.
- */
-export const parseMachineConfig = memoize((text: string): MachineConfig => {
-  const documents = parseAllDocuments(text).map((document) => document.toJS() as MachineConfig | null);
-  return documents.find((document) => document?.machine) ?? {};
-});
+/** The main document, with the settings of newer documents in it. Each text is parsed once, because several policies read it. */
+export const parseMachineConfig = memoize((text: string): MachineConfig => mainDocument(documentsOf(text)));
 
 /** Interface addresses in the inputs of a machine configuration, without their prefix. */
 export function configuredAddresses(props: Record<string, unknown>, { loopbacks = true } = {}): string[] {

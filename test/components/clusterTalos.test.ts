@@ -38,13 +38,12 @@ describe('the Talos resources of the production cluster', () => {
       assert.deepEqual(Object.keys(inputs.timeouts).sort(), ['create', 'delete', 'update']);
   });
 
-  it('renders configurations only for pinned versions', () => {
-    const calls = recording.calls.filter(({ token }) => token.startsWith('talos:machine/getConfiguration'));
-    assert.equal(calls.length, 15);
-    for (const { inputs } of calls) {
-      assert.equal(inputs.talosVersion, 'v1.11.0');
-      assert.equal(inputs.kubernetesVersion, '1.34.1');
-    }
+  it('lets the provider render no machine configuration, and gives mocks the patches', () => {
+    assert.deepEqual(
+      recording.calls.filter(({ token }) => token.startsWith('talos:machine/')),
+      [],
+    );
+    assert.match(recording.get('k8s-ctrl-1-config').inputs.machineConfigurationInput.value, /hostname: k8s-ctrl-1\n/);
   });
 
   it('creates only machines in an update that ends before the bootstrap', async () => {

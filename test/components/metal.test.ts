@@ -19,7 +19,7 @@ describe('the resources of a node without a VM among VMs', () => {
       'turn',
     ]);
     assert.deepEqual(recording.get('nuc-config').dependsOn, ['nuc-identity']);
-    const patches = recording.calls.map(({ inputs }) => inputs.configPatches as unknown);
+    const patches = recording.all.map(({ inputs }) => inputs.machineConfigurationInput as unknown);
     assert.equal(JSON.stringify(patches).match(/metal-installer/g)?.length, 1);
   });
 });

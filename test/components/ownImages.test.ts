@@ -8,8 +8,8 @@ const FILE = 'proxmoxve:download/file:File';
 describe('the resources of a cluster with other images', () => {
   const record = (a: object, more = {}) =>
     Recording.of(validate(smallStack({ releases: { active: 'a', a }, addons: { driverAccess: false }, ...more })));
-  const patches = ({ calls }: Recording) =>
-    JSON.stringify(calls.map(({ inputs }) => inputs['configPatches'] as unknown));
+  const patches = ({ all }: Recording) =>
+    JSON.stringify(all.map(({ inputs }) => inputs['machineConfigurationInput'] as unknown));
 
   it('download an own disk image with its digest, and ask no factory', async () => {
     const recording = await record(ownRelease('1', { hasDisk: true }));

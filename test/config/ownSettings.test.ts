@@ -6,7 +6,7 @@ import { failuresOf } from '../../config/failures/index';
 import { cloudInitOf } from '../../config/machines/cloudInit';
 import { machinePatches, patchLayers } from '../../config/machines/machinePatches';
 import { nextVm } from '../../config/machines/vmHardware';
-import { repeatedInterfaces } from '../../config/patches/interfaces';
+import { overriddenMtus, repeatedInterfaces } from '../../config/patches/interfaces';
 import { planCluster } from '../../config/plan';
 import { mergedDocuments } from '../../config/reading/merged';
 import { valueAt, withValueAt } from '../../config/reading/values';
@@ -50,6 +50,7 @@ function nodeWith(keys: Record<string, unknown>) {
     documents,
     setting: (path: string) => valueAt(documents[0], path.split('.')),
     repeated: repeatedInterfaces(config),
+    mtus: overriddenMtus(config).map(({ message }) => message),
     cloudInit: cloudInitOf(config, first),
     failures: failuresOf(config, REPOSITORY).map(({ certain, at }) => `${at.join('.')}: ${certain}`),
   };
@@ -61,6 +62,15 @@ describe('the settings that prox-ops writes itself', () => {
   const link = (kind: string) => ({
     ...{ apiVersion: 'v1alpha1', kind, name: 'link0' },
     addresses: [{ address: '${node.address}/24' }],
+  });
+
+  it('are named if a patch keeps another MTU for the same NIC', () => {
+    const mtus = (...patches: object[]) => nodeWith({ 'cluster.mtu': 9000, 'talos.patches.cluster': patches }).mtus;
+    const entry = (name: string, mtu: number) => ({ machine: { network: { interfaces: [{ interface: name, mtu }] } } });
+    const ofLink = { apiVersion: 'v1alpha1', kind: 'LinkConfig', name: 'ens18', mtu: 1500 };
+    for (const patch of [entry('eth0', 1500), ofLink])
+      assert.match(mtus(patch).join(), /^Talos keeps the MTU 1500 on c1, because this patch overrides cluster\.mtu/);
+    assert.deepEqual([mtus(entry('eth1', 1500)), mtus(entry('eth0', 1500), entry('eth0', 9000))], [[], []]);
   });
 
   it('are those of release 0.8.0 for its stack files', () => {

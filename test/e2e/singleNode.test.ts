@@ -2,7 +2,6 @@ import { setKey } from '../support/engine-cluster';
 import { useLab } from '../support/lab-suite';
 import { testCatchUp } from './cases/catchUp';
 import { testDebugOutput } from './cases/debugOutput';
-import { testInventedTalos } from './cases/inventedTalos';
 import { testSecondYear } from './cases/secondYear';
 
 const BASE = 197;
@@ -20,5 +19,3 @@ describe('a single node with Cilium', () => {
   testSecondYear(engine);
   testCatchUp(engine, BASE);
 });
-
-testInventedTalos();

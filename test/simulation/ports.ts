@@ -121,7 +121,9 @@ export function portsOf({ world, backend, file, events = [], failedReleases = []
 }
 
 function installerIn(patches: object[]): string {
-  return patches.map((patch) => valueAt(patch, ['machine', 'install', 'image'])).findLast(Boolean) as string;
+  const imageIn = (patch: object) =>
+    valueAt(patch, ['machine', 'install', 'image']) ?? valueAt(patch, ['installer', 'image']);
+  return patches.map(imageIn).findLast(Boolean) as string;
 }
 
 function viewOf({ id, engine, since }: Lock): StackLock {

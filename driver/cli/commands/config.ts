@@ -29,7 +29,7 @@ import { firstBuildProblems } from '../../stack/firstBuildFiles';
 import { sharedWithOtherStacks } from '../../stack/otherStacks';
 import type { CheckedStack, FileProblem } from '../../stack/stackDocument';
 import { checkStackFile, problemLine, problemText } from '../../stack/stackFile';
-import { isEncrypted, lostValues, refusedPatches } from '../../stack/talosCheck';
+import { isEncrypted, lostValues, refusedPatches, talosWarnings } from '../../stack/talosCheck';
 import { missingPacks } from '../../stack/usersPacks';
 import { hostLoads, stackSummaryText } from '../../show/stackCheck';
 import { projectFrom, type CommonOptions } from './options';
@@ -79,7 +79,7 @@ async function checkPatches(config: StackConfig, { locate }: CheckedStack): Prom
     const refused = await refusedPatches(config);
     const encrypted = patches.filter(([patch]) => isEncrypted(patch));
     const skipped = encrypted.map(([, at]) => unchecked(at, `the patch has a secret. To check it: ${proxOps('plan')}`));
-    const lost = refused.length > 0 ? [] : await lostValues(config);
+    const lost = refused.length > 0 ? [] : [...(await lostValues(config)), ...(await talosWarnings(config))];
     return { problems: refused.map(locate), warnings: [...grouped(skipped), ...lost].map(locate) };
   } catch (error) {
     return { warnings: [locate(unchecked(['talos', 'patches'], `talosctl does not work: ${messageOf(error)}`))] };

@@ -4,7 +4,9 @@ import type { LinstorAccess } from '@prox-ops/operations/runtime/contract/contra
 import semver from 'semver';
 import type { SiteDetails, LiveHost } from '@prox-ops/operations/clients/proxmox/details';
 import { counted, named } from '@prox-ops/operations/runtime/words';
-import { hasHostnameDocument, newestContract } from '../../../config/releases/contract';
+import { hasHostnameDocument, newestOlderContract } from '../../../config/releases/contract';
+import type { Contract } from '../../../config/shapes/talos';
+import { asWritten } from '@prox-ops/operations/talosForm/documents';
 import { mapping, type Mapping } from '../../../config/reading/values';
 import { mainDocument } from '@prox-ops/operations/talosForm/mainDocument';
 import { composeImages, composeVariants, type Variants } from './composeVariants';
@@ -245,13 +247,10 @@ function imageStorages({ storages }: LiveHost): string[] {
   return storages.filter((one) => canStore(one, 'import')).map(({ name }) => name);
 }
 
-/** A cluster that was upgraded still has the form of its first release. */
 function composeTalos(pairs: Pair[], variants: Variants, { imageFactory }: ComposeOptions): Mapping {
-  const newest = newestContract(semver.sort(pairs.map(({ node }) => node.talos))[0] ?? 'v1.0.0');
-  const contract = pairs.some(hasOldForm) && hasHostnameDocument(newest) ? 'v1.11' : newest;
   const { extensions, kernelArgs, customization, secureBoot } = variants;
   return withoutEmptyValues({
-    contract,
+    contract: contractFor(pairs),
     imageFactory,
     imageFormat: 'qcow2',
     extensions,
@@ -259,6 +258,17 @@ function composeTalos(pairs: Pair[], variants: Variants, { imageFactory }: Compo
     customization,
     secureBoot,
   });
+}
+
+/** A cluster that was upgraded still has the form of its first release. Only `talosctl gen config` writes these kinds. */
+function contractFor(pairs: Pair[]): Contract {
+  const nodes = pairs.map(({ node }) => node);
+  const allHave = (kind: string, some: typeof nodes): boolean =>
+    some.every(({ configuration }) => asWritten(configuration).some((one) => one['kind'] === kind));
+  const controlPlanes = nodes.filter(({ role }) => role === 'controlplane');
+  if (allHave('KubeClusterConfig', nodes)) return allHave('EtcdCAConfig', controlPlanes) ? 'v1.15' : 'v1.14';
+  const newest = newestOlderContract(semver.sort(nodes.map(({ talos }) => talos))[0] ?? 'v1.0.0');
+  return pairs.some(hasOldForm) && hasHostnameDocument(newest) ? 'v1.11' : newest;
 }
 
 /** A configuration that people maintain may keep the line `rbac` next to the documents of a newer form. */

@@ -1,7 +1,7 @@
-import { documentsOf } from '@prox-ops/operations/talosForm/documents';
+import { asWritten, documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { variablesOf } from '../../../config/machines/variables';
 import { planCluster } from '../../../config/plan';
-import { contractOf, hasHostnameDocument } from '../../../config/releases/contract';
+import { contractOf, hasDocumentForm, hasHostnameDocument } from '../../../config/releases/contract';
 import { mapping, valueAt, withValueAt, type Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
 import { validate } from '../../../config/validate';
@@ -27,13 +27,16 @@ import { plannedPairs, type Pair } from './pairing';
 import { isIn, patchesPath, staysWithDevice, type Owner } from './sharing';
 
 /** The settings that `talos.presets: false` leaves out. */
-const PRESET = /\.(disableSearchDomain|disableDefault|validSubnets|advertisedSubnets|apiServer\.certSANs)$/;
+const PRESET =
+  /\.(disableSearchDomain|disableDefault|validSubnets|advertisedSubnets|apiServer\.certSANs|certExtraSANs)$/;
 /** prox-ops sets these after the patches of the cluster and of a role. */
-const SET_LATE = /^machine\.(kernel\.modules|kubelet\.extraConfig\.registerWithTaints)$/;
 const LABEL_OR_TAINT =
   /^machine\.node(Labels|Taints)\.|^KubeNodeConfig\.(labels|taints)\.|\.(node-labels|register-with-taints|registerWithTaints)$/;
+const SET_LATE =
+  /^machine\.kernel\.modules$|^(machine\.kubelet\.extraConfig|KubeletConfig\.config)\.registerWithTaints$/;
 /** Where a node's name, host or address means that node. Elsewhere it may be a server that all nodes use. */
-const OF_ITS_NODE = /certSANs$|^machine\.(node(Labels|Annotations)|kubelet\.extra(Args|Config))\./;
+const OF_ITS_NODE =
+  /cert(Extra)?SANs$|^(machine\.(node(Labels|Annotations)|kubelet\.extra(Args|Config))|KubeNodeConfig\.(labels|annotations)|KubeletConfig)\./;
 /** With such a document, prox-ops writes the servers of the stack file into it. */
 const SERVER_DOCUMENTS = { ResolverConfig: 'nameservers', TimeSyncConfig: 'timeServers' } as const;
 
@@ -47,7 +50,11 @@ async function changesByNode(raw: Mapping, pairs: Pair[], secrets: string): Prom
   const config = validate(raw);
   const changes = new Map<LiveNode, ValueChange[]>();
   for (const { node } of pairs) {
-    const all = settingChanges(node.documents, documentsOf(await nextConfiguration(config, node, secrets)));
+    const next = await nextConfiguration(config, node, secrets);
+    // The patches get the form in which they are rendered.
+    const all = hasDocumentForm(contractOf(config, node))
+      ? settingChanges(asWritten(node.configuration), asWritten(next))
+      : settingChanges(node.documents, documentsOf(next));
     changes.set(
       node,
       all.filter((change) => !isSetByProxOps(change) || choosesInstallDisk(change)),
@@ -58,7 +65,9 @@ async function changesByNode(raw: Mapping, pairs: Pair[], secrets: string): Prom
 
 /** A VM of prox-ops never installs, but another tool may install Talos again on the machine that the node has now. */
 function choosesInstallDisk({ name, live }: ValueChange): boolean {
-  return name.startsWith('machine.install.diskSelector.') || (name === 'machine.install.wipe' && live === true);
+  if (name.endsWith('.wipe')) return live === true;
+  const isDevicePath = /^disk\.dev_path == \S+$/.test(String(live));
+  return /^(machine\.install|UnattendedInstallConfig\.provisioning)\.diskSelector\./.test(name) && !isDevicePath;
 }
 
 /**
@@ -138,8 +147,11 @@ function domainOf(config: StackConfig, { name, talos, documents }: LiveNode): Va
 
 /** Adds an empty document where all nodes have the servers of the stack file in one. */
 function withServerDocuments(raw: Mapping, pairs: Pair[]): Mapping {
-  const { cluster } = validate(raw);
+  const { cluster, talos } = validate(raw);
+  const isGenerated = (kind: string): boolean =>
+    kind === 'ResolverConfig' && hasDocumentForm(talos.contract ?? 'v1.13');
   const seeds = Object.entries(SERVER_DOCUMENTS)
+    .filter(([kind]) => !isGenerated(kind))
     .filter(([, key]) => cluster[key].length > 0)
     .filter(([kind]) => pairs.every(({ node }) => node.documents.some((one) => one['kind'] === kind)))
     .map(([kind]) => ({ apiVersion: 'v1alpha1', kind }));
@@ -165,7 +177,7 @@ function isAddition({ live, next, nic }: ValueChange): boolean {
 /** The advice of `plan` only adds the missing entries to a list. Here, their order and their repetitions must match, too. */
 function exactEdits(change: ValueChange): PatchStep[] {
   const { live, next, nic } = change;
-  if (nic || !Array.isArray(live) || !Array.isArray(next) || !change.name.endsWith('.certSANs'))
+  if (nic || !Array.isArray(live) || !Array.isArray(next) || !/\.cert(Extra)?SANs$/.test(change.name))
     return editsFor(change);
   const setTo = (value: unknown[] | undefined): PatchStep[] => editsFor({ ...change, live: value, next: undefined });
   return isAddition(change) ? [...setTo(undefined), ...setTo(live)] : setTo(live.slice(next.length));

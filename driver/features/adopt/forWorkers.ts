@@ -6,8 +6,8 @@ import type { ValueChange } from '@prox-ops/operations/talosForm/valueChanges';
 const OF_CONTROL_PLANES = [
   /^cluster\.(?!discovery\.|acceptedCAs$|network\.dnsDomain$)/,
   /^machine\.(controlPlane|pods|nodeLabels|nodeTaints|features\.kubernetesTalosAPIAccess)\b/,
-  /^machine\.kubelet\..*\.(register-with-taints|registerWithTaints)$/,
-  /^(Kube(?!Span|let|Prism|Credential)|Etcd|VolumeConfig\/ETCD\b)/,
+  /^(machine\.kubelet|KubeletConfig)\..*\.(register-with-taints|registerWithTaints)$/,
+  /^(Kube(?!Span|let|Prism|Credential|NetworkConfig\.dnsDomain|NodeConfig\.(?!labels|taints))|Etcd|VolumeConfig\/ETCD\b)/,
 ];
 
 export function isOfVip({ name }: ValueChange): boolean {

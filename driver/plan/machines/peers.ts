@@ -1,7 +1,7 @@
 import { minBy } from 'es-toolkit/array/minBy';
 import { ZONE } from '@prox-ops/operations/clients/topology';
 import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
-import { patchLayers } from '../../../config/machines/machinePatches';
+import { tracedLayers } from '../../../config/machines/machinePatches';
 import { variantExtensions } from '../../../config/nodes/variants';
 import { planCluster, type NodePlan } from '../../../config/plan';
 import { mergedDocuments } from '../../../config/reading/merged';
@@ -38,7 +38,8 @@ export function differencesFromPeers(
 
 function compare(config: StackConfig, node: NodePlan, peer: NodePlan, encrypted: string[]): MachineDifference[] {
   const twin = withIdentityOf(node, peer);
-  const documents = (one: NodePlan): Mapping[] => mergedDocuments(patchLayers(config, one, ''));
+  const documents = (one: NodePlan): Mapping[] =>
+    mergedDocuments(tracedLayers(config, one, '').map(({ patch }) => patch));
   const settings = settingChanges(documents(twin), documents(node))
     .filter((change) => !isSetByProxOps(change) && (node.role === peer.role || !change.name.startsWith('cluster.')))
     .map((change) => differenceOf(node.name, change, encrypted));

@@ -5,6 +5,7 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { addedNewParts } from '@prox-ops/operations/talosForm/documents';
 import { newParts, readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import semver from 'semver';
+import { validatesFor } from '../../../config/machines/talosctl';
 import { patchesOf } from '../../../config/nodes/bootConfiguration';
 import type { StackConfig } from '../../../config/schema';
 import type { StackState } from '../../engine/state/state';
@@ -53,14 +54,15 @@ export async function askBeforeDeletion(
     if (answer?.isFinal && answer.refusal !== undefined) {
       const { message, remedy } = configurationRefusal(name, answer.refusal);
       refusals.push(blocker('configuration-refused', { node: name, object: name, message, next: person(remedy) }));
-    } else if (!answer || answer.refusal !== undefined) unaccepted.push({ name, parts: named(parts) });
+    } else if (!validatesFor(to) && (!answer || answer.refusal !== undefined))
+      unaccepted.push({ name, parts: named(parts) });
   }
   const warnings = [...Map.groupBy(unaccepted, ({ parts }) => parts)].map(([parts, same]) => {
     const names = named(same.map(({ name }) => name));
     return warning('configuration-unaccepted', {
       object: names,
       message:
-        `No Talos has accepted ${parts} for ${names}, because talosctl does not know it and no running node could ` +
+        `No Talos has accepted ${parts} for ${names}, because talosctl is of another release and no running node could ` +
         'confirm it. If the new Talos refuses it, the node is down, because its VM is deleted first.',
       next: person('To let a running node check it, leave it out of the patches until this run has ended.'),
     });

@@ -1,5 +1,3 @@
-import { inventedVersions } from '../invented-release.js';
-
 /** Latest patch of each minor release in the lab's image factory. */
 const NEWEST: Record<string, number> = {
   '1.9': 9,
@@ -16,7 +14,7 @@ const RELEASED = Object.entries(NEWEST).flatMap(([minor, newest]) =>
 );
 
 export function knownVersions(): string[] {
-  return [...RELEASED, ...inventedVersions()];
+  return RELEASED;
 }
 
 export function isKnownVersion(version: string): boolean {

@@ -1,8 +1,7 @@
 import { whyReboot } from '../configuration-changes.js';
 import { MachineConfiguration } from '../configuration.js';
 import { atLeast } from '../factory/version.js';
-import { withoutInvented } from '../invented-release.js';
-import { whyRefused, withoutNewerDocuments } from '../newer-documents.js';
+import { whyUnreadable } from '../newer-documents.js';
 import { reboot } from '../sequences.js';
 import { ConfigurationRefused, validateConfiguration } from '../validation.js';
 import type { CallContext, Methods, Guest, Boot } from '../context.js';
@@ -63,21 +62,12 @@ async function apply(guest: Guest, request: ApplyRequest, { roles, signal }: Cal
 
 async function validate(boot: Boot, data: Buffer, signal: AbortSignal): Promise<string[]> {
   const { talosctl, world } = boot.fleet;
-  const readsNewer = atLeast(boot.system.version, 1, 14);
-  let text: string;
-  try {
-    text = withoutInvented(data.toString('utf8'), boot.system.version);
-  } catch (error) {
-    throw invalidArgument((error as Error).message);
-  }
-  const refusal = readsNewer ? whyRefused(text) : undefined;
-  if (refusal !== undefined) throw invalidArgument(refusal);
-  try {
-    const known = readsNewer ? Buffer.from(withoutNewerDocuments(text)) : data;
-    return await validateConfiguration(talosctl, known, world.directory, signal);
-  } catch (error) {
+  const warnings = await validateConfiguration(talosctl, data, world.directory, signal).catch((error: unknown) => {
     throw error instanceof ConfigurationRefused ? invalidArgument(error.message) : error;
-  }
+  });
+  const refusal = whyUnreadable(data.toString('utf8'), boot.system.version);
+  if (refusal !== undefined) throw invalidArgument(refusal);
+  return warnings;
 }
 
 function parse(data: Buffer): MachineConfiguration {

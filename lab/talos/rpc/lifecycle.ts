@@ -1,6 +1,5 @@
 import { preflight } from '../factory/preflight.js';
-import { atLeast } from '../factory/version.js';
-import { withoutNewerDocuments } from '../newer-documents.js';
+import { whyUnreadable } from '../newer-documents.js';
 import { afterUpgrade } from '../kernel-args.js';
 import type { CallContext, Methods, Send, Guest } from '../context.js';
 import { RpcError, failedPrecondition, invalidArgument } from './status.js';
@@ -51,7 +50,7 @@ async function install(
     return send({ exit_code: REFUSED });
   }
   const configuration = boot.configuration?.text ?? '';
-  if (!atLeast(target.version, 1, 14) && withoutNewerDocuments(configuration) !== configuration) {
+  if (whyUnreadable(configuration, target.version) !== undefined) {
     await send({ message: 'error loading machine configuration: a document is not registered' });
     return send({ exit_code: 1 });
   }

@@ -32,7 +32,7 @@ export function forOlderTalos(configuration: string): string {
   return rewritten(configuration, (documents) => withoutNewParts(documents, ({ what }) => what !== 'value'));
 }
 
-/** What the pinned talosctl can decode of a configuration. No node may get it: it has stand-ins for new values. */
+/** What every talosctl can decode of a configuration, to read its secrets. No node may get it: it has stand-ins for new values. */
 export function forTalosctl(configuration: string): string {
   return rewritten(configuration, (documents) => withoutNewParts(documents, () => true));
 }
@@ -59,7 +59,7 @@ function withQuotesOf(original: string, values: Mapping): string {
   return document.toString();
 }
 
-/** Names what only a node can validate in a configuration, unless one that Talos has accepted has the same. */
+/** Names what a Talos from 1.14 on may or may not know in a configuration, unless one that Talos has accepted has the same. */
 export function addedNewParts(accepted: string, configuration: string): string[] {
   const [old = [], next = []] = [accepted, configuration].map((text) =>
     documentsOf(text).flatMap((document) =>

@@ -1,12 +1,12 @@
 import { isMapping, mapping, type Mapping } from '../runtime/values.js';
-import schema from './rendererSchema.json';
+import schema from './olderSchema.json';
 
 /*
- * The Talos provider and the pinned talosctl render and validate with the library of one Talos release, and refuse whatever
- * that does not know. rendererSchema.json lists what it knows: test/generators/rendererSchema.ts writes it. All else is new.
+ * olderSchema.json lists the types in the library of Talos 1.13, the last release with only the older form. All else is new: a
+ * node must lose it to return to that release, and only a newer node may get it. The file never changes.
  */
 
-/** Something in a document that the renderer does not know. */
+/** Something in a document that Talos 1.13 does not know. */
 export interface NewPart {
   what: 'document' | 'field' | 'value';
   /** Its keys and positions. Empty for a document. */
@@ -15,7 +15,7 @@ export interface NewPart {
   setting: string;
   /** The unknown kind, name or value. Empty for a list of values of a flag, which may have secrets. */
   word: string;
-  /** The words that the renderer knows in its place. */
+  /** The words that Talos 1.13 knows in its place. */
   known: string[];
 }
 
@@ -68,7 +68,7 @@ export function isNewSetting(path: string[]): boolean {
   return false;
 }
 
-/** Whether the renderer knows the type of this value. Within a static pod, for example, the YAML decides. @param path as above. */
+/** Whether Talos 1.13 knows the type of this value. Within a static pod, for example, the YAML decides. @param path as above. */
 export function hasKnownType(path: string[]): boolean {
   return TYPES.has(path.reduce(below, ''));
 }
@@ -134,7 +134,7 @@ export function describePart({ what, at, word }: NewPart, document: Mapping): st
 }
 
 /**
- * The documents without the new parts that are chosen. A new value becomes one that the renderer knows, because its field
+ * The documents without the new parts that are chosen. A new value becomes one that Talos 1.13 knows, because its field
  * may be required. Documents without such a part stay the same objects.
  */
 export function withoutNewParts(

@@ -22,9 +22,11 @@ type Place = Pick<ValueChange, 'name' | 'document' | 'nic' | 'path'>;
 type Sides<T> = [live: T, next: T, applied: T];
 
 /** Talos replaces these with the value of a patch. It merges other mappings, and appends other lists. */
-const REPLACED = /^(auditPolicy|podSubnets|serviceSubnets|ingress|ports)$/;
+const REPLACED =
+  /\.(auditPolicy|podSubnets|serviceSubnets|ingress|ports)$|^Kube(AuditPolicy|Authentication)Config\.configuration$/;
 /** Mappings of texts. An empty text counts, and a number means its text. */
-const TEXTS = /^(node(Labels|Annotations|Taints)|extraArgs|env|variables|headers|sysctls|sysfs)$/;
+const TEXTS =
+  /^(node(Labels|Annotations|Taints)|labels|annotations|taints|params|extraArgs|env|variables|headers|sysctls|sysfs)$/;
 
 /** @param applied the configuration of the last update. */
 export function settingChanges(live: Mapping[], next: Mapping[], applied = next): ValueChange[] {
@@ -77,7 +79,7 @@ function changesAt(place: Place, sides: unknown[]): ValueChange[] {
   const selectsNic = (key: string): boolean => path.length === 0 && nic !== undefined && key in nic;
   const keys = Object.keys({ ...mapping(live), ...mapping(next) }).filter((key) => !selectsNic(key));
   const isEmptyNewField = isNew && keys.length === 0;
-  const isOneValue = ![live, next].some(isMapping) || isEmptyNewField || REPLACED.test(path.at(-1) ?? '');
+  const isOneValue = ![live, next].some(isMapping) || isEmptyNewField || REPLACED.test(name);
   if (isOneValue)
     return isSameSetting(live, next) || differsOnlyInOrder(place, live, next)
       ? []
@@ -136,7 +138,7 @@ export function onlyIn(list: unknown, ...others: unknown[]): unknown[] {
 
 /** How Talos is installed, the node's name and role, how its NICs are selected, and what has no effect. */
 const SET_BY_PROX_OPS =
-  /^(HostnameConfig\b|persist$|machine\.(type|network\.(hostname|interfaces\.[\w:]+\.selector)|install\.(image|disk|diskSelector\..*|wipe))$)/;
+  /^(HostnameConfig\b|UnattendedInstallConfig\.(installer\.image|provisioning\.)|persist$|machine\.(type|network\.(hostname|interfaces\.[\w:]+\.selector)|install\.(image|disk|diskSelector\..*|wipe))$)/;
 const IMAGE_OF_RELEASE = /^(ghcr\.io\/siderolabs\/kubelet|registry\.k8s\.io\/kube-[a-z-]+):v[\d.]+$/;
 
 /** Whether the next value follows from the release and the node, so that no patch should keep the live one. */
@@ -167,8 +169,7 @@ export function editsFor({ live, next, name, document, nic, path }: ValueChange)
   const place = { name, document, path, ...(nic && { nic }) };
   // Talos cannot delete within an entry of a list.
   if (live === undefined) return nic ? [] : [place];
-  if (!Array.isArray(live) || !Array.isArray(next) || REPLACED.test(path.at(-1) ?? ''))
-    return [{ ...place, value: live }];
+  if (!Array.isArray(live) || !Array.isArray(next) || REPLACED.test(name)) return [{ ...place, value: live }];
   if (!nic && path.at(-1) !== 'certSANs' && !isSameSetting(live.slice(0, next.length), next))
     return [place, { ...place, value: live }];
   const value = onlyIn(live, next);

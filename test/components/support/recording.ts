@@ -25,7 +25,6 @@ export interface Registration {
 
 export const TOKEN = 'prox-ops@pve!test=00000000-0000-4000-8000-000000000000';
 const SCHEMATIC = 'talos:imageFactory/schematic:Schematic';
-const RENDERED = 'version: v1alpha1';
 /** The function that runs talosctl. */
 export const VALIDATION = 'command:local:run';
 
@@ -81,8 +80,7 @@ export class Recording {
           } while (slowValidation && inputs.size > before);
           created.push('validation');
         }
-        const rendered = [RENDERED, ...((given.configPatches ?? []) as string[])].join('\n');
-        return { ...given, machineConfiguration: rendered, talosConfig: 'context: test' };
+        return { ...given, talosConfig: 'context: test' };
       },
     };
     await pulumi.runtime.setMocks(mocks, undefined, undefined, unknownSchematic);

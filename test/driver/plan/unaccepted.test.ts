@@ -45,7 +45,7 @@ describe('a new VM whose configuration talosctl cannot validate', () => {
     assert.deepEqual((await replacing('v1.14.8', both('v1.14.8'), { a: SILENCE })).found, []);
   });
 
-  it('is named once in the plan if no node can read it, none answers, or only an older Talos refuses it', async () => {
+  it('is named once in the plan if no node can read it, or none answers', async () => {
     const { asked, found, findings } = await replacing('v1.14.8', both('v1.13.9'));
     assert.deepEqual([asked, found], [[], UNACCEPTED]);
     assert.match(
@@ -53,7 +53,10 @@ describe('a new VM whose configuration talosctl cannot validate', () => {
       /^No Talos has accepted BeaconConfig for a and b, .* its VM is deleted first\.$/,
     );
     assert.deepEqual((await replacing('v1.14.8', both('v1.14.8'), { a: SILENCE, b: SILENCE })).found, UNACCEPTED);
-    assert.deepEqual((await replacing('v1.15.0', both('v1.14.8'), { a: REFUSAL, b: REFUSAL })).found, UNACCEPTED);
+  });
+
+  it('needs no word if only an older Talos refuses what talosctl has validated for its own release', async () => {
+    assert.deepEqual((await replacing('v1.15.0', both('v1.14.8'), { a: REFUSAL, b: REFUSAL })).found, []);
   });
 
   it('does not count what only a newer Talos has accepted', async () => {

@@ -24,8 +24,8 @@ export function testDebugOutput(engine: EngineLab): void {
       const args = ['preview', '--debug', '--event-log', log];
       const { code, output } = await engine.pulumi(args, { PULUMI_DEBUG_COMMANDS: 'true' });
       assert.equal(code, 0, output);
-      // The call that renders a machine configuration gets all keys, and returns them.
-      assert.match(output, /Invoke RPC finished: tok=talos:machine\/getConfiguration/);
+      // The call that renders the talosconfig gets its key, and returns it.
+      assert.match(output, /Invoke RPC finished: tok=talos:client\/getConfiguration/);
       const printed = output + readFileSync(log, 'utf8');
       assert.equal(secrets.filter((secret) => printed.includes(secret)).length, 0);
       assert.ok(!printed.includes('PRIVATE KEY'));

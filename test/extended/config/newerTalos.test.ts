@@ -24,7 +24,7 @@ const ISSUERS = ['https://a.test', 'https://b.test'];
 const FLAG_LIST = { cluster: { apiServer: { extraArgs: { 'service-account-issuer': ISSUERS } } } };
 const NO_DOMAINS = document('ResolverConfig', { searchDomains: { domains: [] } });
 
-describe('settings that the renderer does not know', () => {
+describe('settings that Talos 1.13 does not know, under its contract', () => {
   const restore = savedVariables();
   let secrets: string;
 
@@ -46,77 +46,47 @@ describe('settings that the renderer does not know', () => {
     return parseAllDocuments(text).map((one) => one.toJS());
   }
 
-  const failures = (own: object[], talos?: string): string[] =>
-    failuresOf(stack(own, talos), '.')
-      .filter(({ at }) => at[0] === 'talos')
-      .map(
-        ({ certain, found, remedy = '' }) => `${certain}: ${found}${/Did you mean/.test(remedy) ? `. ${remedy}` : ''}`,
-      );
-
-  it('reach a newer node as they are: documents, fields and values, also within lists', async () => {
-    const nfs = { filesystemType: 'nfs', mount: { nfs: { server: '192.0.2.5', path: '/media' } } };
+  it('reach a newer node as they are: documents, fields and values', async () => {
+    const nfs = { filesystemType: 'nfs', mount: { nfs: { server: '192.0.2.5', path: '/media', version: '4.2' } } };
     const own = [
       BTRFS,
       document('DiskSMARTConfig', { interval: '30m' }),
       document('ExternalVolumeConfig', { name: 'media', ...nfs }),
     ];
-    const files = ['a', 'b'].map((name) => ({ op: 'create', path: `/var/${name}`, content: name, permissions: 384 }));
-    const inList = [{ machine: { files: [{ ...files[0], owner: 0 }] } }, { machine: { files: [files[1]] } }];
-    const [main, ...others] = await render([...own, FLAG_LIST, ...inList], 'v1.15.0');
+    const [main, ...others] = await render([...own, FLAG_LIST], 'v1.15.0');
     for (const patch of own)
       assert.deepEqual(
         others.find(({ kind }) => kind === patch.kind),
         patch,
       );
     assert.deepEqual(main.cluster.apiServer.extraArgs['service-account-issuer'], ISSUERS);
-    assert.deepEqual(main.machine.files, [{ ...files[0], owner: 0 }, files[1]]);
   });
 
   it('take the place of their section if they belong to a document with an older form', async () => {
-    const pod = document('KubeStaticPodConfig', { name: 'a', pod: { kind: 'Pod' }, priority: 1 });
-    const member = document('EtcdMemberConfig', { manualLearnerPromotion: true });
-    const [main, ...others] = await render([pod, member], 'v1.15.0');
-    const of = (wanted: string) => others.find(({ kind }) => kind === wanted);
-    assert.deepEqual([main.machine.pods, main.cluster.etcd, of(pod.kind)], [undefined, undefined, pod]);
-    assert.deepEqual(of(member.kind), { ...member, advertisedSubnets: [stack([]).cluster.subnet] });
-    assert.match(of('EtcdCAConfig').issuingCA.key, /^-----BEGIN/);
+    const [main, ...others] = await render([document('KubePrismConfig', { readinessCheck: true })], 'v1.15.0');
+    assert.deepEqual(
+      [main.machine.features.kubePrism, others.find(({ kind }) => kind === 'KubePrismConfig')],
+      [undefined, document('KubePrismConfig', { port: 7445, readinessCheck: true })],
+    );
   });
 
   it('are refused for a node that cannot read them, and that would have something else without them', async () => {
     await assert.rejects(render([BTRFS], 'v1.13.9'), /btrfs/);
-    await assert.rejects(render([document('DiskSMARTConfig')], 'v1.13.9'), /not registered/);
-    await assert.rejects(render([FLAG_LIST], 'v1.13.5'), /ArgValue/);
+    await assert.rejects(
+      render([FLAG_LIST], 'v1.13.5'),
+      /cannot read cluster.apiServer.extraArgs.service-account-issuer/,
+    );
     const [main] = await render([FLAG_LIST], 'v1.13.6');
     assert.deepEqual(main.cluster.apiServer.extraArgs['service-account-issuer'], ISSUERS);
     assert.equal(forOlderTalos(textOf([main, BTRFS])), textOf([main, BTRFS]));
   });
 
-  it('are named offline if they look like a known name: refused for a tested Talos, and a warning for a later one', async () => {
+  it('are refused offline if talosctl does not know them either', async () => {
     const [field, kind] = [{ machine: { sysctl: { a: '1' } } }, document('WatchdogTimerConfg')];
-    assert.match((await refusedPatches(stack([field])))[0]?.message ?? '', /unknown keys.*sysctl/);
-    await assert.rejects(render([kind]), /WatchdogTimerConfg/);
-    assert.deepEqual(
-      failures(
-        [
-          field,
-          kind,
-          document('FilesystemTrim'),
-          { ...BTRFS, filesystem: { type: 'ext' } },
-          document('VolumeConfig', { name: 'EPHEMRAL' }),
-        ],
-        'v1.15.0',
-      ),
-      [
-        'never: machine.sysctl. Did you mean sysctls?',
-        'never: WatchdogTimerConfg. Did you mean WatchdogTimerConfig?',
-        'never: FilesystemTrim. Did you mean FilesystemTrimConfig?',
-        'possibly in a new cluster: filesystem.type: ext of UserVolumeConfig data',
-        'never: VolumeConfig EPHEMRAL. Did you mean EPHEMERAL?',
-      ],
-    );
-    assert.deepEqual(failures([{ machine: { kubelet: { maxPods: 200 } } }]), [
-      'possibly in a new cluster: machine.kubelet.maxPods',
-    ]);
+    for (const talos of ['v1.13.9', 'v1.15.0']) {
+      assert.match((await refusedPatches(stack([field], talos)))[0]?.message ?? '', /unknown keys.*sysctl/);
+      await assert.rejects(render([kind], talos), /WatchdogTimerConfg/);
+    }
   });
 
   it('do not keep talosctl from reading the secrets of a cluster that Talos 1.15 has generated', async () => {
@@ -160,6 +130,14 @@ describe('settings that the renderer does not know', () => {
         changes.map(({ name, live }) => [name, live]),
         [['ResolverConfig.searchDomains.domains', []]],
       );
+    });
+
+    it('leave the search domains as the library of Talos 1.13 rendered them', async () => {
+      const own = [['a.test'], [], ['b.test']].map((domains) =>
+        document('ResolverConfig', { searchDomains: { domains } }),
+      );
+      assert.deepEqual(domainsOf(await render(own, 'v1.13.9')), ['a.test', 'b.test']);
+      assert.equal(domainsOf(await render([NO_DOMAINS], 'v1.12.9')), undefined);
     });
 
     it('are not added for what prox-ops writes, or for a list whose last entry was deleted', async () => {

@@ -9,7 +9,7 @@ import { valueAt } from '../../../config/reading/values';
 import { validate } from '../../../config/validate';
 import { newSecrets, renderMachine } from '../../../driver/stack/renderMachine';
 import { lostValues } from '../../../driver/stack/talosCheck';
-import schema from '../../../operations/src/talosForm/rendererSchema.json';
+import schema from '../../../operations/src/talosForm/olderSchema.json';
 import { ensureTools } from '../../../tools/index';
 import { smallStack } from '../../support/small-stack';
 import { savedVariables } from '../../support/variables';

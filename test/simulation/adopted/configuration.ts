@@ -4,7 +4,7 @@ import { product } from '../product';
 import { merge } from '../world/apiServer';
 import { VIP } from './shapes';
 
-const { patchLayers } = product('build/config/machines/machinePatches');
+const { tracedLayers } = product('build/config/machines/machinePatches');
 
 type Document = Record<string, unknown>;
 
@@ -20,7 +20,10 @@ export function renderedWithPatches(config: StackConfig, node: NodePlan): string
   const key = JSON.stringify(node);
   const text =
     known.get(key) ??
-    generated(config.cluster.name, node, [...patchLayers(config, node, ''), { machine: { install: null } }]);
+    generated(config.cluster.name, node, [
+      ...tracedLayers(config, node, '').map(({ patch }) => patch),
+      { machine: { install: null } },
+    ]);
   known.set(key, text);
   return text;
 }

@@ -178,26 +178,23 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
 
   it('keeps the identity and all settings of a cluster with the defaults of Talos 1.14', async () => {
     const { lost, text, config } = await adopted(newLab, inNewForm);
-    const kinds = (role: 'cluster' | 'controlplane') => config.talos.patches[role].flatMap(({ kind }) => kind ?? []);
-    assert.deepEqual(lost, []);
-    assert.deepEqual(kinds('cluster').sort(), ['FilesystemTrimConfig', 'SecurityProfileConfig', 'VolumeConfig']);
-    assert.deepEqual(kinds('controlplane'), ['KubeAuthenticationConfig']);
+    assert.deepEqual([lost, config.talos.contract], [[], 'v1.14']);
     assert.deepEqual([config.cluster.cni, config.cluster.podSubnets], ['flannel', ['10.244.0.0/16']]);
     assert.doesNotMatch(text, /BEGIN|secure: ENCRYPTED|grubUseUKICmdline/);
   });
 
-  it('keeps what a later Talos has added as patches, and encrypts its texts', async () => {
+  it('takes the defaults of Talos 1.15 from its contract, and keeps what differs as patches', async () => {
     const added = (rendered: string): string => {
       const [main, ...others] = parseAllDocuments(inNewForm(rendered)).map((one) => one.toJS());
       const { crt, key } = main.cluster.etcd?.ca ?? {};
       delete main.cluster.etcd;
-      Object.assign(main.machine.features, { trustdCheckExtKeyUsage: true, skippedChecks: [] });
+      Object.assign(main.machine.features, { trustdCheckExtKeyUsage: true });
       others.find(({ kind }) => kind === 'ResolverConfig').searchDomains = { domains: [] };
       const ofEtcd = [
         { kind: 'EtcdCAConfig', issuingCA: { cert: atob(crt ?? ''), key: atob(key ?? '') } },
         { kind: 'EtcdMemberConfig' },
       ];
-      const own = [{ kind: 'BeaconConfig', interval: '30m0s', community: 'lighthouse' }, ...(crt ? ofEtcd : [])];
+      const own = [{ kind: 'WorkloadResourceConfig', reserved: { memory: '768Mi' } }, ...(crt ? ofEtcd : [])];
       return [main, ...others, ...own.map((one) => ({ apiVersion: 'v1alpha1', ...one }))]
         .map((one) => stringify(one))
         .join('---\n');
@@ -206,15 +203,9 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
       return { ...newLab(network), talos: 'v1.15.0' };
     }, added);
     assert.deepEqual(lost, []);
-    for (const kept of [
-      'trustdCheckExtKeyUsage: true',
-      'skippedChecks: []',
-      'domains: []',
-      'interval: 30m0s',
-      'community: { secure: ',
-    ])
+    for (const kept of ['contract: v1.15', 'domains: []', 'memory: 768Mi'])
       assert.ok(text.includes(kept), `${kept}\n${text}`);
-    assert.doesNotMatch(text, /lighthouse|BEGIN|Etcd/);
+    assert.doesNotMatch(text, /secure: ENCRYPTED|BEGIN|Etcd/);
   });
 
   it('keeps the bond and finds the disks of a worker without a VM among VMs', async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
-import { documentsOf } from '@prox-ops/operations/talosForm/documents';
+import { asWritten, documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { failuresOf } from '../../../../../config/failures/index';
 import { cloudInitOf } from '../../../../../config/machines/cloudInit';
 import { dataDiskOf } from '../../../../../config/machines/vmHardware';
@@ -17,7 +17,14 @@ import { stackDocument } from '../../../../../driver/features/adopt/stackDocumen
 import { adoptionText } from '../../../../../driver/features/adopt/view';
 import { render } from '../../../../../driver/plan/machines/render';
 import { isSetByProxOps, settingChanges } from '@prox-ops/operations/talosForm/valueChanges';
-import { GATEWAY, PUBLIC_CLUSTERS, VIP, type Identity, type PublicCluster } from '../../../../support/public-clusters';
+import {
+  CURRENT_CLUSTERS,
+  GATEWAY,
+  PUBLIC_CLUSTERS,
+  VIP,
+  type Identity,
+  type PublicCluster,
+} from '../../../../support/public-clusters';
 import { NAME_SERVER, running, useTalosctl } from '../../../../support/running-cluster';
 
 const ADDED = { role: 'worker', host: 'pve2', vmId: 109, address: '192.0.2.19', mac: '02:00:00:00:00:19' };
@@ -76,6 +83,7 @@ describe('adopt: common kinds of cluster', function () {
     return {
       config,
       added,
+      live,
       file: stackDocument(raw),
       report,
       rendered: (name: string) => render(config, name, secrets),
@@ -90,6 +98,22 @@ describe('adopt: common kinds of cluster', function () {
     assert.deepEqual([config.cluster.nameservers, config.cluster.timeServers], [[], []]);
     assert.deepEqual([added.plan.bios, added.cloudInit], ['ovmf', { ipConfigs: [{ ipv4: { address: 'dhcp' } }] }]);
   });
+
+  for (const [title, kind] of Object.entries<PublicCluster>(CURRENT_CLUSTERS))
+    it(`renders the documents of a cluster of Talos 1.15 as its nodes have them: ${title}`, async () => {
+      const { config, file, live, rendered } = await adopted(kind);
+      assert.equal(config.talos.contract, 'v1.15');
+      for (const { name, configuration } of live) {
+        const changes = settingChanges(asWritten(configuration), asWritten(await rendered(name)));
+        const others = changes.filter(({ name: one }) => !/^HostnameConfig|\.installer\.image$/.test(one));
+        assert.deepEqual(others, [], name);
+      }
+      assert.deepEqual(
+        failuresOf(config, '.').flatMap(({ at, message }) => (at[0] === 'talos' ? message : [])),
+        [],
+      );
+      assert.doesNotMatch(file, title === 'guide' ? /patches:/ : /WorkloadResource|DiskSMART|kubelet:|apiServer:/);
+    });
 
   it('describes NICs with keys where they fit, and keeps the name server that cloud-init gave a worker', async () => {
     const { file, config, added } = await adopted(PUBLIC_CLUSTERS.cloudInit);

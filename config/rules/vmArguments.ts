@@ -11,9 +11,8 @@ import { scratchDisksOf } from '../nodes/scratchDisks';
 import type { VmArguments } from '../shapes/vm';
 import { systemDiskSlot, templateDiskSlot, vmArgumentsOf } from '../nodes/vmArguments';
 import { nodeEntries, rule, type StackFileRule } from './rule';
+import { refusedCombinations, type WrongArgument as Wrong } from './vmDevices';
 
-/** @param path below `vm`, with dots. */
-type Wrong = [path: string, expected: string, found: string | number, sentence?: string];
 type Part = Pick<StackConfig, 'cluster' | 'proxmox' | 'networks' | 'roles' | 'nodes'>;
 
 /** Proxmox accepts most wrong combinations, and then does not start the VM. The old one is deleted by then. */
@@ -34,6 +33,7 @@ export const VM_ARGUMENT_RULES: StackFileRule[] = [
         ...scratchDisks(config, name, node, vm),
         ...shares(vm),
         ...models(vm, nics),
+        ...refusedCombinations(vm),
       ].map(
         ([path, expected, found, sentence]) =>
           new Problem(origin(config, name, node, path), expected, String(found), sentence),

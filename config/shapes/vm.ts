@@ -23,11 +23,14 @@ function amount(maximum: number): z.ZodNumber {
   return z.number({ error }).min(0, { error }).max(maximum, { error });
 }
 
-const CPU_FLAGS =
-  'aes amd-no-ssb amd-ssbd hv-evmcs hv-tlbflush ibpb md-clear nested-virt pcid pdpe1gb spec-ctrl ssbd virt-ssbd';
+const CPU_FLAGS = 'aes amd-no-ssb amd-ssbd ibpb md-clear nested-virt pcid pdpe1gb spec-ctrl ssbd virt-ssbd';
 const KEYBOARDS = 'da de de-ch en-gb en-us es fi fr fr-be fr-ca fr-ch hu is it ja lt mk nl no pl pt pt-br sl sv tr';
 
-const cpuFlag = form(new RegExp(`^[+-](${CPU_FLAGS.replaceAll(' ', '|')})$`), `+ or - before one of ${CPU_FLAGS}`);
+// QEMU turns on the flags of Hyper-V only together with others, which Proxmox sets only for Windows.
+const cpuFlag = form(
+  new RegExp(`^([+-](${CPU_FLAGS.replaceAll(' ', '|')})|-hv-(evmcs|tlbflush))$`),
+  `+ or - before one of ${CPU_FLAGS}`,
+);
 const ranges = form(/^\d+(-\d+)?(;\d+(-\d+)?)*$/, "numbers or ranges as text, like '0-3'");
 
 const diskOptions = {
@@ -47,14 +50,14 @@ const systemDisk = some({
   interface: oneOf('scsi0', 'virtio0').describe('Bus. Nodes with the same host and variant must have the same.'),
   // By these, Talos' selectors and the deletion check know the other disks.
   serial: form(
-    /^(?!data|scratch)[\w.:-]{1,20}$/,
-    'up to 20 letters, digits and _ . : - that begin neither with data nor with scratch',
+    /^(?!data|scratch)[\w.-]{1,20}$/,
+    'up to 20 letters, digits and _ . - that begin neither with data nor with scratch',
   ).describe('Serial number.'),
 });
 
 const furtherDisk = some({
   ...diskOptions,
-  serial: form(/^[\w.:-]{0,20}$/, 'up to 20 letters, digits and the characters _ . : -').describe(
+  serial: form(/^[\w.-]{0,20}$/, 'up to 20 letters, digits and the characters _ . -').describe(
     "Serial number of a data disk. `''`: none. Default: `data`, `data2` and so on.",
   ),
   size: whole(0).describe('GiB. Makes it a scratch disk, which is deleted with the VM. 0: none.'),
@@ -102,7 +105,7 @@ const allowedArguments = some({
   audioDevice: some({
     device: oneOf('AC97', 'ich9-intel-hda', 'intel-hda').describe('Model.'),
     driver: oneOf('spice').describe('Driver.'),
-  }).describe('Sound card.'),
+  }).describe('Sound card. It needs the console qxl or virtio.'),
   cpu: some({
     type: cpuType.describe('CPU type, instead of proxmox.cpuType.'),
     flags: z.array(cpuFlag).describe('CPU flags, like `+aes`.'),
@@ -125,8 +128,8 @@ const allowedArguments = some({
   ).describe('Devices of `pci`, by slot (`hostpci0`).'),
   keyboardLayout: oneOf(...KEYBOARDS.split(' ')).describe('Keyboard of the console.'),
   machine: form(
-    /^(pc|q35|pc-(i440fx|q35)-\d+\.\d+(\+pve\d+)?)$|^q35,viommu=(intel|virtio)$/,
-    'a machine type like q35, pc or pc-q35-9.0',
+    /^(pc|q35|pc-(i440fx|q35)-([5-9]|[1-9]\d)\.[0-2](\+pve\d)?)$|^q35,viommu=(intel|virtio)$/,
+    'a machine type like q35, pc or pc-q35-9.0, with a version of QEMU from 5.0 on',
   ).describe('Machine type. Default: q35.'),
   memory: some({ floating: whole(0).describe('Least memory in MiB. 0: no ballooning.') }).describe('Ballooning.'),
   networkDevices: bySlot(
@@ -155,11 +158,11 @@ const allowedArguments = some({
   vga: some({
     type: oneOf('serial0', 'std', 'virtio', 'qxl', 'vmware', 'cirrus', 'none').describe('Default: serial0.'),
     memory: whole(4, 512).describe('Memory in MiB.'),
-    clipboard: oneOf('vnc').describe('Clipboard.'),
+    clipboard: oneOf('vnc').describe('Clipboard. Not with the console serial0 or none.'),
   }).describe('Console.'),
   virtiofs: z.array(share).max(8, { error: 'expected at most 8 directories' }).describe('Directories of the host.'),
   watchdog: some({
-    model: oneOf('i6300esb', 'ib700').describe('Model.'),
+    model: oneOf('i6300esb').describe('Model.'),
     action: oneOf('reset', 'shutdown', 'poweroff', 'pause', 'debug', 'none').describe('What a timeout does.'),
   }).describe('Watchdog.'),
 });

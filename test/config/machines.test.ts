@@ -196,6 +196,25 @@ describe('config: the machines that people have', () => {
     name: 'data',
     encryption: { keys: [{ slot: 0, tpm: {} }] },
   };
+  const withNumas = (...cpus: string[]) => ({
+    'nodes.work-1.vm': {
+      cpu: { numa: true },
+      numas: cpus.map((range, index) => ({ device: `numa${index}`, cpus: range, hostnodes: '0', memory: 4096 })),
+    },
+  });
+
+  it('accepts the neighbours of the VMs that would not start', () => {
+    const vm = {
+      audioDevice: {},
+      cpu: { flags: ['-hv-evmcs'] },
+      disks: { system: { mbps_wr: 200, mbps_wr_max: 200 } },
+      machine: 'pc-q35-10.0+pve1',
+      smbios: { product: 'x'.repeat(339) },
+      vga: { type: 'virtio', clipboard: 'vnc' },
+    };
+    assert.deepEqual(inspectConfig(twoHosts({ 'proxmox.vm': vm, ...withNumas('0;2', '1;3') })).problems, []);
+  });
+
   const REFUSED: [what: string, edits: Edits, message: RegExp][] = [
     ['a storage that the host lacks', { 'nodes.ctrl-1.storage': 'zfs' }, /^nodes.ctrl-1.storage: .*\(ceph, local\)/],
     [
@@ -235,6 +254,24 @@ describe('config: the machines that people have', () => {
       { 'proxmox.vm.disks.system': { aio: 'native', cache: 'writeback' } },
       /^proxmox.vm.disks.system.cache: /,
     ],
+    ['a clipboard on the serial console', { 'proxmox.vm.vga.clipboard': 'vnc' }, /^proxmox.vm.vga.clipboard: /],
+    ['a sound card without SPICE', { 'proxmox.vm': { audioDevice: {}, vga: { type: 'std' } } }, /qxl or virtio/],
+    ['too much memory for cirrus', { 'proxmox.vm.vga': { type: 'cirrus', memory: 32 } }, /4, 8 or 16/],
+    ['a burst without its limit', { 'proxmox.vm.disks.system.iops_wr_max': 900 }, /iops_wr_max: .*iops_wr/],
+    [
+      'a burst of a role below the limit of its node',
+      { 'roles.worker.vm.disks.system.mbps_rd_max': 100, 'nodes.work-1.vm.disks.system.mbps_rd': 200 },
+      /^roles.worker.vm.disks.system.mbps_rd_max: /,
+    ],
+    ['a watchdog that QEMU cannot attach', { 'proxmox.vm.watchdog.model': 'ib700' }, /i6300esb/],
+    ['a colon in a serial number', { 'proxmox.vm.disks.system.serial': 'a:b' }, /serial: /],
+    ['a machine that QEMU has dropped', { 'proxmox.vm.machine': 'pc-q35-4.2' }, /from 5.0 on/],
+    ['a machine that QEMU never had', { 'proxmox.vm.machine': 'pc-q35-8.4' }, /version of QEMU/],
+    ['a revision that Proxmox never had', { 'proxmox.vm.machine': 'pc-q35-9.0+pve1' }, /at most \+pve0/],
+    ['a flag of Hyper-V', { 'proxmox.vm.cpu.flags': ['+hv-tlbflush'] }, /hv-tlbflush/],
+    ['SMBIOS texts that are too long', { 'proxmox.vm.smbios.product': 'x'.repeat(340) }, /512/],
+    ['a core in two NUMA nodes', withNumas('0-2', '2-3'), /core 2 in two/],
+    ['a range of cores that counts down', withNumas('1-0', '2-3'), /found 1-0/],
     ['a balloon above the memory', { 'proxmox.vm.memory.floating': 6000 }, /at most the 4096 MiB/],
     ['a CPU on which Talos does not boot', { 'nodes.work-1.vm.cpu.type': 'kvm64' }, /found kvm64/],
     ['PCI Express without q35', { 'nodes.work-1.pci': ['igpu'], 'proxmox.vm.machine': 'pc' }, /machine: .* q35/],

@@ -1,8 +1,10 @@
+import { linkTalosctl } from '@prox-ops/operations/runtime/processes/linkedTalosctl';
 import * as pulumi from '@pulumi/pulumi';
 import type * as talos from '@pulumiverse/talos';
 import { mapValues } from 'es-toolkit/object/mapValues';
 import { once } from 'es-toolkit/function/once';
 import { ensureTools } from '../tools/ensure';
+import { executablesOnPath } from '../tools/probe';
 
 /** Sets PROX_OPS_TALOSCTL, unless a command or the user has. A direct `pulumi up` may run on a machine without talosctl. */
 export const provideTalosctl = once(async (): Promise<void> => {
@@ -11,6 +13,7 @@ export const provideTalosctl = once(async (): Promise<void> => {
     throw new pulumi.RunError(`The machine configurations need talosctl: ${(error as Error).message}`);
   });
   process.env.PROX_OPS_TALOSCTL = talosctl;
+  if (executablesOnPath('talosctl').length === 0) linkTalosctl(talosctl);
 });
 
 /** The secrets of the provider as a secrets.yaml, which has the same names in lower case. */

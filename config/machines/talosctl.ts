@@ -60,6 +60,11 @@ export async function validateConfiguration(text: string): Promise<string[]> {
   return warnings.slice(1).map((one) => one.trim());
 }
 
+/** Whether a warning only advises a newer document, which an older contract would render as the deprecated setting again. */
+export function advisesNewForm(warning: string): boolean {
+  return /is deprecated; use .*documents? instead/.test(warning);
+}
+
 /** Whether talosctl knows exactly what this release does. It also accepts settings that an older one refuses. */
 export function validatesFor(talos: string): boolean {
   return minorOf(talos) === minorOf(pinnedTool('talosctl'));

@@ -4,6 +4,8 @@ import { toolErrorLine } from '@prox-ops/operations/runtime/processes/toolError'
 import { ended } from '@prox-ops/operations/runtime/words';
 import { renderedLayers, tracedLayers } from '../../config/machines/machinePatches';
 import type { Layer } from '../../config/machines/olderLayers';
+import { advisesNewForm } from '../../config/machines/talosctl';
+import { hasDocumentForm } from '../../config/releases/contract';
 import { ineffectiveValues } from '../../config/patches/ineffective';
 import { adviceOn, nameOfKind, unfilledSettings } from '../../config/patches/placeholders';
 import { patchPaths } from '../../config/reading/expand';
@@ -50,7 +52,7 @@ export async function talosWarnings(config: StackConfig): Promise<Problem[]> {
     rendering.then(warningsOf).catch(onError([TalosRefusal], () => [])),
   );
   return warnings.flatMap(({ remark, at }) => {
-    if (!at) return [];
+    if (!at || (advisesNewForm(remark) && !hasDocumentForm(config.talos.contract ?? 'v1.13'))) return [];
     const found = withHint(oneLine(remark));
     return new Problem(
       at,

@@ -1,5 +1,4 @@
 import { useHandmade } from '../support/handmade-lab';
-import { inNewForm } from '../support/new-form';
 import { PUBLIC_CLUSTERS } from '../support/public-clusters';
 import { inLab } from '../support/public-lab';
 import { testAdoptedLinstor } from './cases/adoptedLinstor';
@@ -19,6 +18,6 @@ describe('an adopted cluster with LINSTOR', () => {
 
 describe('an adopted node with a data disk, in the form of Talos 1.14', () => {
   const vm = () => ({ ...dashboard.vm(), scsi1: 'local-lvm:disk-1,size=60G' });
-  const shape = inLab({ ...dashboard, talos: 'v1.14.4', rewrite: inNewForm, nodes: { cp: 'controlplane' }, vm });
+  const shape = inLab({ ...dashboard, talos: 'v1.14.4', nodes: { cp: 'controlplane' }, vm });
   testAdoptedNewForm(useHandmade(244, shape));
 });

@@ -1,4 +1,5 @@
 import { patchLayers } from '../../config/machines/machinePatches';
+import { advisesNewForm } from '../../config/machines/talosctl';
 import { installerImage, planCluster } from '../../config/plan';
 import type { StackConfig } from '../../config/schema';
 import { newSecrets, renderMachine, warningsOf } from '../../driver/stack/renderMachine';
@@ -24,7 +25,7 @@ export class MachineConfigs {
     const patches = patchLayers(config, node, installerImage(config, 'schematic', node.release.talos));
     return withTalosctl(this.talosctl, async () => {
       const text = await renderMachine(config, node, this.secrets, patches);
-      const warnings = await warningsOf(text);
+      const warnings = (await warningsOf(text)).filter((one) => !advisesNewForm(one));
       if (warnings.length > 0) throw new Error(warnings.join('\n'));
       return text;
     });

@@ -21,6 +21,7 @@ import type { StepDeps } from '../step/step.js';
 import { STEP } from '../runtime/contract/table.js';
 import { PreconditionFailed, StepError, withRemedy } from '../runtime/errors.js';
 import { messageWithData } from '../step/stepError.js';
+import { useLinkedTalosctl } from '../runtime/processes/linkedTalosctl.js';
 import { realProcesses } from '../runtime/processes/processes.js';
 import { removeKubeconfigsAfterEngine } from '../runtime/processes/pluginKubeconfigs.js';
 
@@ -77,6 +78,7 @@ export function storingAccessOnce<T extends Pick<LifecycleInputs, 'access'>>(
   env: StepDeps['env'] | undefined,
   provider: Omit<Provider<T>, 'check'>,
 ): Provider<T> {
+  useLinkedTalosctl();
   return {
     check: (_olds, news) => Promise.resolve({ inputs: { ...news, access: accessForInputs(news.access, env) } }),
     create: async (inputs) => provider.create(withAccess(inputs)),

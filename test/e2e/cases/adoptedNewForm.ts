@@ -13,13 +13,13 @@ export function testAdoptedNewForm(lab: HandmadeLab): void {
 
   it('is adopted without a restart, and then has an empty plan', () => adoptUnnoticed(lab));
 
-  it('gets a setting without a restart, and says that its documents are rewritten', async () => {
+  it('gets a setting without a restart, and keeps its documents', async () => {
     const before = lab.bootId('cp');
     assert.match(await configuration(), /kind: KubeletConfig/);
     addSysctl(lab, 'cluster');
-    assert.match(await lab.proxOps(0, 'up', '--yes'), /documents:[^]*DiscoveryIdentityConfig/);
+    assert.doesNotMatch(await lab.proxOps(0, 'up', '--yes'), /documents:[^]*DiscoveryIdentityConfig/);
     assert.match(await configuration(), /max_map_count/);
-    assert.doesNotMatch(await configuration(), /kind: KubeletConfig/);
+    assert.match(await configuration(), /kind: KubeletConfig/);
     assert.equal(lab.bootId('cp'), before);
     await assertNothingToDo(lab);
   });

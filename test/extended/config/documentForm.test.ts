@@ -164,6 +164,15 @@ describe('machine configurations with a contract from v1.14 on', function () {
     assert.match(found[1] ?? '', /^talos.patches.cluster.1: Talos warns .*ipvs/);
   });
 
+  it('advise a newer document only under a contract that renders it', async () => {
+    const own = [{ machine: { files: [{ op: 'create', path: '/var/a', content: 'a', permissions: 420 }] } }];
+    const found = await Promise.all(['v1.13', 'v1.15'].map((contract) => talosWarnings(stack(own, contract))));
+    assert.deepEqual(
+      found.map(({ length }) => length),
+      [0, 1],
+    );
+  });
+
   it("are the same from the provider's secrets, and from those that a command reads from a control plane", async () => {
     const { text } = await render(stack([]));
     const ofProvider = secretsFile(secretsFromBundle(secrets) as never);

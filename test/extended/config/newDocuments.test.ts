@@ -327,23 +327,23 @@ Volume ephemeral: { name: EPHEMERAL, trim: { enabled: false } }`);
 
   it('are still refused for Talos 1.13 if they also have an unknown field', () => {
     const own = patches('KubeEtcdEncryption: { config: { resources: [] }, note: a }');
-    assert.deepEqual(failures(own, 'v1.13.9'), ['never: note', 'always: KubeEtcdEncryptionConfig']);
+    assert.deepEqual(failures(own, 'v1.13.9'), ['always: KubeEtcdEncryptionConfig']);
   });
 
-  it('get a warning for a field that Talos 1.14 does not have', () => {
-    assert.deepEqual(failures(patches('Sysctl: { param: { a: b } }\nFilesystemTrim: { intervall: 1h }')), [
-      'never: param',
-      'never: intervall',
-    ]);
+  it('are refused with a field that Talos does not have', async () => {
+    await assert.rejects(render(patches('Sysctl: { param: { a: b } }')), /unknown keys.*param/s);
+    await assert.rejects(render(patches('FilesystemTrim: { intervall: 1h }')), /unknown keys.*intervall/s);
   });
 
   it('take the name servers and time servers of the stack file, unless they have their own', async () => {
     const own = patches(
-      'Resolver: { nameservers: [{ address: 192.0.2.53, protocol: DoT }] }\nTimeSync: { bootTimeout: 1m }',
+      'Resolver: { nameservers: [{ address: 192.0.2.53, protocol: DoT, tlsServerName: a.test }] }\nTimeSync: { bootTimeout: 1m }',
     );
     const documents = written(await render(own));
     const of = (kind: string) => documents.find((one) => one['kind'] === kind);
-    assert.deepEqual(of('ResolverConfig')?.['nameservers'], [{ address: '192.0.2.53', protocol: 'DoT' }]);
+    assert.deepEqual(of('ResolverConfig')?.['nameservers'], [
+      { address: '192.0.2.53', protocol: 'DoT', tlsServerName: 'a.test' },
+    ]);
     assert.deepEqual(of('TimeSyncConfig')?.['ntp'], { servers: validate(stack([])).cluster.timeServers });
   });
 

@@ -274,6 +274,13 @@ describe('talos plugin', () => {
       );
     });
 
+    it('sends documents that its own library does not know as they are, and lets the node judge them', async () => {
+      const newer = `${await configuration()}---\napiVersion: v1alpha1\nkind: DiskSMARTConfig\ninterval:   30m\n`;
+      const inputs = target({ machineConfigurationInput: newer });
+      assert.equal(openMap((await plugin.create(APPLY, inputs, true)).properties)['machineConfiguration'], newer);
+      await assert.rejects(plugin.create(APPLY, inputs), /code = InvalidArgument desc = .*"DiskSMARTConfig"/);
+    });
+
     it('configures a machine in maintenance mode, bootstraps it, and downloads its kubeconfig', async () => {
       const applied = await plugin.create(APPLY, target({ machineConfigurationInput: await configuration() }));
       assert.equal(applied.id, 'machine_configuration_apply');

@@ -30,7 +30,6 @@ import {
   untidyLab,
 } from '../../../../support/handmade';
 import { vmArgumentsOf } from '../../../../../config/nodes/vmArguments';
-import { inNewForm } from '../../../../support/new-form';
 import { readMetal } from '../../../../../driver/features/adopt/metal';
 
 const HOSTS = ['baldar', 'odin'].map((name) => ({
@@ -91,8 +90,9 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
     );
     const nodes = spec.nodes.map((node) => ({
       ...{ ...spec, ...node, uuid: stableUuid(node.name), addresses: [`${node.address}/23`], ready: true },
-      ...{ schematic: 'abc', kernelArgs: [], gateways: [], nameservers: [], configuration: '' },
+      ...{ schematic: 'abc', kernelArgs: [], gateways: [], nameservers: [] },
       links: [{ name: node.platform ? 'ens18' : 'eth0', type: 'ether', mac: macOf(node.options['net0']), up: true }],
+      configuration: inForm(read(`${node.name}.yaml`)),
       documents: documentsOf(inForm(read(`${node.name}.yaml`))),
     }));
     const onVms = nodes.filter(({ metal }) => !metal);
@@ -169,7 +169,7 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
       function ownKey(network) {
         return newLab(network);
       },
-      (rendered) => inNewForm(rendered).replace('name: key2', 'name: mine'),
+      (rendered) => rendered.replace(/name: key\d/, 'name: mine'),
     );
     assert.deepEqual(lost, []);
     assert.match(JSON.stringify(config.talos.patches.controlplane), /"KubeEtcdEncryptionConfig"/);
@@ -177,7 +177,7 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
   });
 
   it('keeps the identity and all settings of a cluster with the defaults of Talos 1.14', async () => {
-    const { lost, text, config } = await adopted(newLab, inNewForm);
+    const { lost, text, config } = await adopted(newLab);
     assert.deepEqual([lost, config.talos.contract], [[], 'v1.14']);
     assert.deepEqual([config.cluster.cni, config.cluster.podSubnets], ['flannel', ['10.244.0.0/16']]);
     assert.doesNotMatch(text, /BEGIN|secure: ENCRYPTED|grubUseUKICmdline/);
@@ -185,19 +185,10 @@ describe('adopt: the patches and VM arguments of home labs, rendered by talosctl
 
   it('takes the defaults of Talos 1.15 from its contract, and keeps what differs as patches', async () => {
     const added = (rendered: string): string => {
-      const [main, ...others] = parseAllDocuments(inNewForm(rendered)).map((one) => one.toJS());
-      const { crt, key } = main.cluster.etcd?.ca ?? {};
-      delete main.cluster.etcd;
-      Object.assign(main.machine.features, { trustdCheckExtKeyUsage: true });
-      others.find(({ kind }) => kind === 'ResolverConfig').searchDomains = { domains: [] };
-      const ofEtcd = [
-        { kind: 'EtcdCAConfig', issuingCA: { cert: atob(crt ?? ''), key: atob(key ?? '') } },
-        { kind: 'EtcdMemberConfig' },
-      ];
-      const own = [{ kind: 'WorkloadResourceConfig', reserved: { memory: '768Mi' } }, ...(crt ? ofEtcd : [])];
-      return [main, ...others, ...own.map((one) => ({ apiVersion: 'v1alpha1', ...one }))]
-        .map((one) => stringify(one))
-        .join('---\n');
+      const documents = parseAllDocuments(rendered).map((one) => one.toJS());
+      documents.find(({ kind }) => kind === 'ResolverConfig').searchDomains = { domains: [] };
+      documents.find(({ kind }) => kind === 'WorkloadResourceConfig').reserved.memory = '768Mi';
+      return documents.map((one) => stringify(one)).join('---\n');
     };
     const { lost, text } = await adopted(function laterTalos(network) {
       return { ...newLab(network), talos: 'v1.15.0' };

@@ -12,6 +12,8 @@ const PREFIX = 'prox-ops-text-';
 
 /** @param isInList the text is an entry of a list, or a field of one. */
 function isAlteredByRenderer(text: string, isInList: boolean): boolean {
+  // It writes this without quotes, which makes it the merge key.
+  if (text === '<<') return true;
   // It takes these for line ends, and indents what follows.
   if (/[\u2028\u2029]/.test(text)) return true;
   const isBlock = text.includes('\n') && /\S/.test(text) && !/ \n| $/.test(text);

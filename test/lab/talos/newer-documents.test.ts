@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
+import { rootCertificates } from 'node:tls';
 import { parse } from 'yaml';
 import { validate } from '../../../config/validate';
 import { MachineConfiguration } from '../../../lab/talos/configuration.js';
@@ -16,12 +17,12 @@ KubeServiceAccount: { accepted: { audiences: [a] } }
 KubeFlannelCNI: { backendType: host-gw }
 KubeProxy: { config: { mode: nftables } }
 KubePrism: { tlsServerName: k8s.example.org }
-KubeAggregatorCA: { acceptedCAs: [certificate] }
+KubeAggregatorCA: { acceptedCAs: [${JSON.stringify(rootCertificates[0])}] }
 KubeEtcdEncryption: { config: { resources: [{ resources: [secrets], providers: [{ identity: {} }] }] } }
 KubeExternalManifest: { name: a, url: "https://example.org/a", headers: { a: b } }
 DiscoveryService: { name: second, endpoint: "https://discovery.example.org/" }
 HTTPProbe: { name: a, url: "https://example.org/" }
-Resolver: { nameservers: [{ address: 192.0.2.53, protocol: DoT, tlsServerName: dns.example.org }] }
+Resolver: { nameservers: [{ address: 192.0.2.53, protocol: DoT, tlsServerName: dns.example.org }, { address: 192.0.2.54 }] }
 Volume: { name: ETCD, ${DISK} }
 UserVolume: { name: data, ${DISK}, trim: { enabled: false } }
 `) as Record<string, object>;
@@ -65,7 +66,7 @@ describe('talos: the documents of 1.14', () => {
 
   it('are refused with an unknown field, and next to the section that they replace', async () => {
     assert.match((await dryRun(text.replace('backendType:', 'backend:'))).stderr, /unknown keys/);
-    assert.match((await dryRun(text.replace(/^cluster:\n/m, 'cluster:\n  proxy: {}\n'))).stderr, /KubeProxyConfig/);
+    assert.match((await dryRun(text.replace(/^cluster:\n/m, 'cluster:\n  proxy: {}\n'))).stderr, /proxy.* v1alpha1/i);
   });
 
   it('give the control plane the same keys and subnets, and restart its API server', async () => {

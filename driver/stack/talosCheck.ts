@@ -152,7 +152,7 @@ const HINTS: [RegExp, string][] = [
   ],
   [/\.machine\.install\.extensions/, 'No node gets these extensions. List them in talos.extensions'],
   [
-    /(already|also) (set|configured|present) in (the )?v1alpha1|conflicts with .*v1alpha1/i,
+    /v1alpha1 config/,
     'Write that section as its document. A setting that the document lacks needs talos.contract: v1.13',
   ],
 ];

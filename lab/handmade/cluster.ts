@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { stringify } from 'yaml';
 import type { HandmadeNode, HandmadeSpec } from './spec.js';
 import { canonicalSchematic } from '../talos/factory/schematics.js';
+import { atLeast } from '../talos/factory/version.js';
 
 /** Runs talosctl where it reaches the machines. @returns what it printed. @throws if it fails. */
 export type Talosctl = (...args: string[]) => Promise<string>;
@@ -52,7 +53,9 @@ export async function generateFiles(talosctl: Talosctl, spec: HandmadeSpec, fold
 /** A machine that has booted from a medium installs the same image. */
 function installPatch(officialExtensions: string[], talos: string): object {
   const { id } = canonicalSchematic(stringify({ customization: { systemExtensions: { officialExtensions } } }));
-  return { machine: { install: { disk: '/dev/sda', image: `factory.talos.dev/metal-installer/${id}:${talos}` } } };
+  const image = `factory.talos.dev/metal-installer/${id}:${talos}`;
+  if (!atLeast(talos, 1, 14)) return { machine: { install: { disk: '/dev/sda', image } } };
+  return { apiVersion: 'v1alpha1', kind: 'UnattendedInstallConfig', installer: { image } };
 }
 
 /** Makes a cluster of machines in maintenance mode, with talosctl only. @returns the path of its talosconfig. */

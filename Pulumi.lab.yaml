@@ -63,10 +63,10 @@ config:
         - siderolabs/nvidia-container-toolkit-production
         - siderolabs/qemu-guest-agent
   # Nodes run the active slot. A new release goes into the other one, so that this one stays bootable for a rollback:
-  # `npx prox-ops release v1.14.8`.
+  # `npx prox-ops release v1.15.0`.
   prox-ops:releases:
     active: a
-    a: { talos: v1.13.9, kubernetes: v1.36.3 }
+    a: { talos: v1.14.8, kubernetes: v1.36.3 }
   prox-ops:roles:
     controlplane: { cores: 4, memory: 16384, disk: 100 }
     worker: { cores: 16, memory: 32768, disk: 100, dataDisk: 200 }

@@ -13,21 +13,21 @@
 # slot. The other slot keeps the previous release for a rollback.
 release:
   # renovate: datasource=github-releases depName=siderolabs/talos
-  talos: v1.14.8
+  talos: v1.15.0
   # renovate: datasource=docker depName=ghcr.io/siderolabs/kubelet
-  kubernetes: v1.36.8
+  kubernetes: v1.38.0
 
 # Versions of the system extensions that the image factory adds to the Talos release above. Nodes must report the same
 # ones. prox-ops:talos.extensions in the stack file selects the extensions.
 extensions:
   # renovate: datasource=docker depName=ghcr.io/siderolabs/drbd
-  siderolabs/drbd: 9.3.3
+  siderolabs/drbd: 9.3.5
   # renovate: datasource=docker depName=ghcr.io/siderolabs/nonfree-kmod-nvidia-production
-  siderolabs/nonfree-kmod-nvidia-production: 595.91.07
+  siderolabs/nonfree-kmod-nvidia-production: 595.112.13
   # renovate: datasource=docker depName=ghcr.io/siderolabs/nvidia-container-toolkit-production
-  siderolabs/nvidia-container-toolkit-production: 595.91.07
+  siderolabs/nvidia-container-toolkit-production: 595.112.13
   # renovate: datasource=docker depName=ghcr.io/siderolabs/qemu-guest-agent
-  siderolabs/qemu-guest-agent: 11.1.0
+  siderolabs/qemu-guest-agent: 11.1.4
 
 # Programs. The driver needs pulumi, at least as new as its SDK in package.json, and talosctl, which also supports
 # older Talos releases and the next one. The lab and the tests need the others.

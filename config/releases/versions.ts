@@ -33,6 +33,14 @@ export function isTestedTalos(talos: string): boolean {
   return semver.lte(`${minorOf(talos)}.0`, `${TESTED_TALOS}.0`);
 }
 
+/** For a new cluster whose Talos does not support the pinned Kubernetes. Newest first. */
+const EARLIER_KUBERNETES = ['v1.37.4', 'v1.36.8'];
+
+/** The newest known Kubernetes that a Talos release supports. If there is none, the pinned one, which the stack file refuses. */
+export function kubernetesFor(talos: string, pinned: string): string {
+  return [pinned, ...EARLIER_KUBERNETES].find((one) => isSupportedKubernetes(talos, one).ok) ?? pinned;
+}
+
 export type CompatibilityVerdict =
   { ok: true } | { ok: false; /** Which of the two. */ wrong: 'talos' | 'kubernetes'; expected: string; found: string };
 

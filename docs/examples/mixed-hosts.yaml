@@ -31,11 +31,12 @@ config:
         dataStorage: nvme1-vmstore
         pci: [gpu-1, gpu-2]
   prox-ops:talos:
+    contract: v1.15
     extensions:
       standard: [siderolabs/qemu-guest-agent]
       intel: [siderolabs/i915]
       gpu: [siderolabs/nvidia-open-gpu-kernel-modules-production, siderolabs/nvidia-container-toolkit-production]
-  prox-ops:releases: { active: a, a: { talos: v1.13.9, kubernetes: v1.36.3 } }
+  prox-ops:releases: { active: a, a: { talos: v1.15.0, kubernetes: v1.38.0 } }
   prox-ops:roles:
     controlplane: { cores: 4, memory: 6144, disk: 128 }
     worker: { cores: 8, memory: 4096, disk: 128 }

@@ -19,8 +19,8 @@ config:
     vm: { disks: { system: { cache: writethrough, ssd: false }, scsi1: { cache: writethrough, ssd: false } } }
     hosts:
       - { name: pve, memory: 32768, cores: 8, bridges: [vmbr0], storages: [local, local-lvm] }
-  prox-ops:talos: { extensions: { standard: [siderolabs/qemu-guest-agent] } }
-  prox-ops:releases: { active: a, a: { talos: v1.13.9, kubernetes: v1.36.3 } }
+  prox-ops:talos: { contract: v1.15, extensions: { standard: [siderolabs/qemu-guest-agent] } }
+  prox-ops:releases: { active: a, a: { talos: v1.15.0, kubernetes: v1.38.0 } }
   prox-ops:roles:
     controlplane: { cores: 4, memory: 6144, disk: 128, dataDisk: 20 }
     worker: { cores: 8, memory: 4096, disk: 128 }

@@ -21,8 +21,9 @@ config:
       - { name: euclid, memory: 32768, cores: 4, bridges: [vmbr0], storages: [local, local-lvm], pci: [iGPU] }
       - { name: cantor, memory: 32768, cores: 4, bridges: [vmbr0], storages: [local, local-lvm] }
   prox-ops:talos:
+    contract: v1.15
     extensions: { standard: [siderolabs/i915, siderolabs/intel-ucode, siderolabs/qemu-guest-agent] }
-  prox-ops:releases: { active: a, a: { talos: v1.13.9, kubernetes: v1.36.3 } }
+  prox-ops:releases: { active: a, a: { talos: v1.15.0, kubernetes: v1.38.0 } }
   prox-ops:roles:
     controlplane: { cores: 4, memory: 6144, disk: 128 }
     worker: { cores: 8, memory: 4096, disk: 128 }

@@ -12,7 +12,7 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
   up: [['up', 'build the cluster of the stack file']],
   release: [
     ['release', 'use the pinned releases of Talos and Kubernetes'],
-    ['release v1.14.8 --kubernetes v1.36.3', 'name the releases yourself'],
+    ['release v1.15.0 --kubernetes v1.38.0', 'name the releases yourself'],
     ['release --undo', 'revert a release that no node runs yet'],
   ],
   adopt: [['adopt --dry-run', 'show the stack file of an existing cluster']],
@@ -39,7 +39,7 @@ export const EXAMPLES: Record<string, readonly Example[]> = {
   unlock: [['unlock', 'remove the lock of a run that has ended']],
   inspect: [
     ['inspect', 'check the cluster that kubectl and talosctl use now'],
-    ['inspect --talos v1.14 --kubernetes v1.36', 'also check the path to these releases'],
+    ['inspect --talos v1.15 --kubernetes v1.38', 'also check the path to these releases'],
   ],
   plan: [
     ['plan', 'show what roll would do'],

@@ -11,7 +11,7 @@ export interface DemoStep {
 }
 
 /** The Talos release that the demo rolls out. */
-const NEXT_RELEASE = 'v1.14.8';
+const NEXT_RELEASE = 'v1.15.0';
 
 /** Builds the cluster, waits until it is ready, then replaces every node with the next release of Talos. */
 export function demoSteps({ name }: Target, kubernetes: string): DemoStep[] {

@@ -21,7 +21,7 @@ export interface LabProjectOptions {
 }
 
 /** The release of Pulumi.lab.yaml and of the demo: one minor release before the one that the demo rolls out. */
-export const DEMO_RELEASE = { talos: 'v1.13.9', kubernetes: 'v1.36.3' };
+export const DEMO_RELEASE = { talos: 'v1.14.8', kubernetes: 'v1.36.3' };
 
 /** Settings of `rollout`. Nothing in the lab fails minutes after a change, unless a test makes it. */
 export const SHORT_WATCH = { watchTime: 0, firstWatchTime: 1 };

@@ -18,7 +18,7 @@ import { profileOf, profileTable, sum, type ProfileRow, type Strategy } from './
 
 const FIRST_BASE = 130;
 const NODES = ['k8s-ctrl-1', 'k8s-ctrl-2', 'k8s-ctrl-3', 'k8s-work-1', 'k8s-work-2', 'k8s-work-3'];
-const PATCH_RELEASE = 'v1.13.10';
+const PATCH_RELEASE = 'v1.14.9';
 /** New VMs are linked clones there. */
 const STORAGE = 'local-lvm';
 const GOAL = 1.15;

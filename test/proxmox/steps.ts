@@ -23,7 +23,7 @@ export interface Step {
   asks?: { word: string; question: string };
 }
 
-const [FIRST, PATCH] = ['v1.13.8', 'v1.13.9'];
+const [FIRST, PATCH] = ['v1.14.7', 'v1.14.8'];
 const PINNED = knownPins().release;
 const NODE = `nodes.${WORKER}`;
 
@@ -211,7 +211,10 @@ async function ownImage(cluster: Cluster): Promise<void> {
   const sha256 = createHash('sha256').update(bytes).digest('hex');
   range.images.add(sha256);
   const standard = { installer: installerImage(project.config, schematic, PINNED.talos), disk: { url, sha256 } };
-  project.edit({ 'releases.b': { ...PINNED, images: { standard } }, [`${NODE}.release`]: 'b' });
+  project.edit({
+    'releases.b': { ...project.config.releases[project.config.releases.active], images: { standard } },
+    [`${NODE}.release`]: 'b',
+  });
   await replace(cluster);
   const isDownloaded = (await range.volumes()).some(({ volid }) => volid.includes(sha256.slice(0, 12)));
   assert.ok(isDownloaded, 'No host has downloaded the image.');

@@ -20,7 +20,9 @@ export function ciProject(backend: string, folder = '.'): Project & { root: stri
   writeFileSync(join(directory, 'Pulumi.yaml'), `name: prox-ops\nbackend:\n  url: "${backend}"\n`);
   for (const name of ['package.json', 'package-lock.json']) writeFileSync(join(directory, name), '{}\n');
   // Cilium would need further files.
-  const lab = readFileSync(join(REPOSITORY, 'Pulumi.lab.yaml'), 'utf8').replace('cni: cilium', 'cni: flannel');
+  const lab = readFileSync(join(REPOSITORY, 'Pulumi.lab.yaml'), 'utf8')
+    .replace('cni: cilium', 'cni: flannel')
+    .replace(/a: \{ talos: [^,]+/, 'a: { talos: v1.13.9');
   writeFileSync(stackFile, withValue(lab, ['config', 'prox-ops:cilium'], undefined));
   return { root, directory, stackName: 'home', stackFile };
 }

@@ -6,6 +6,7 @@ import { nodeOfHolder } from '@prox-ops/operations/dataDisk/holder';
 import { mismatchText } from '@prox-ops/operations/runtime/errors';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { withoutPrefix, withV } from '../../../config/reading/typed';
+import { kubernetesFor } from '../../../config/releases/versions';
 import type { Release, StackConfig } from '../../../config/schema';
 import { version } from '../../../config/shapes/scalars';
 import type { Project } from '../../engine/project/project';
@@ -120,13 +121,14 @@ function leftOut({ hosts, offline }: InitFacts, bridge: string, chosen: Storages
 }
 
 function releaseOf(answers: Answers): Release {
-  const of = (part: keyof Release): string => {
-    const pinned = knownPins().release[part];
+  const of = (part: keyof Release, pinned: string): string => {
     const given = withV(answers[part] ?? pinned);
     if (version.safeParse(given).success) return given;
     throw refused(`--${part}: expected a version like ${pinned}, found '${answers[part]}'`);
   };
-  return { talos: of('talos'), kubernetes: of('kubernetes') };
+  const { release } = knownPins();
+  const talos = of('talos', release.talos);
+  return { talos, kubernetes: of('kubernetes', kubernetesFor(talos, release.kubernetes)) };
 }
 
 /** Answers that are only checked as part of the stack file, by the path of the problem there. */

@@ -40,7 +40,7 @@ describe('release with only --kubernetes', function () {
     const release = (talos: string) =>
       spawnSync(process.execPath, [...COMMAND.slice(0, -2), talos], { cwd, encoding: 'utf8' });
     assert.match(release('1.13').stderr, /'1\.13' is no complete version/);
-    const { stdout } = release('1.15.0');
+    const { stdout } = release('1.16.0');
     assert.match(stdout, /skips\s+a\s+minor/);
     assert.doesNotMatch(stdout, /prox-ops roll/);
   });
@@ -58,12 +58,12 @@ describe('release with only --kubernetes', function () {
   });
 
   for (const [talos, isSkipped] of [
-    ['v1.14.1', false],
-    ['v1.15.0', true],
+    ['v1.15.1', false],
+    ['v1.16.0', true],
   ] as const)
     it(`says whether ${talos} skips a minor release`, () => {
       const output = execFileSync(process.execPath, [...COMMAND, talos], { cwd, encoding: 'utf8' });
-      assert.equal(/v1\.14\s+first/.test(output), isSkipped, output);
+      assert.equal(/v1\.15\s+first/.test(output), isSkipped, output);
     });
 
   it('names a node that it no longer keeps on the other slot', async () => {
@@ -75,7 +75,7 @@ describe('release with only --kubernetes', function () {
 
   it('overwrites no slot while the state cannot be read', async () => {
     const file = join(cwd, 'Pulumi.lab.yaml');
-    await setRelease(file, { talos: 'v1.13.10' });
+    await setRelease(file, { talos: 'v1.14.9' });
     const before = await readStackFile(file);
     appendFileSync(join(cwd, 'Pulumi.yaml'), '\nbackend:\n  url: file://.\n');
     mkdirSync(join(cwd, '.pulumi/stacks/prox-ops'), { recursive: true });

@@ -184,6 +184,12 @@ describe('prox-ops init', () => {
     await refuses({ talos: 'v1.10.3' }, {}, /^--kubernetes: expected Kubernetes v1.28 to v1.33/);
   });
 
+  it('proposes a Kubernetes that an older Talos supports', async () => {
+    await start();
+    const { config } = await init({ talos: 'v1.13.8' }, usual());
+    assert.deepEqual(config.releases.a, { talos: 'v1.13.8', kubernetes: 'v1.36.8' });
+  });
+
   it('chooses VM ids in the range that Proxmox enforces', async () => {
     await start({ nextId: { enforce: 1, lower: 5000, upper: 5100 } });
     const { nodes, proxmox } = (await init({}, usual())).config;

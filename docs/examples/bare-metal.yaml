@@ -37,7 +37,7 @@ config:
             etcd: { extraArgs: { listen-metrics-urls: 'http://0.0.0.0:2381' } }
   prox-ops:releases:
     active: a
-    a: { talos: v1.15.0, kubernetes: v1.38.0 }
+    a: { talos: v1.12.4, kubernetes: v1.35.0 }
   prox-ops:linstor:
     storagePool: lvm-thick
     alwaysEvacuate: true # no volume is a copy short while a node reboots

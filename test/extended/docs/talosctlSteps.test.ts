@@ -86,9 +86,18 @@ describe("the runbooks' steps with talosctl, on the cluster that init proposes",
       assert.equal(stdout, `https://github.com/siderolabs/talos/releases/download/${talos}/talosctl-${file}\n`);
     });
 
-  // Every talosctl reads the main document, and both patches change only that.
-  it('have patches that fit the form of its configuration', async () => {
-    const [main = ''] = controlPlane.split(/^---$/m);
+  it('have a patch for the quota that fits the form of its configuration', async () => {
+    const { code, stdout, stderr } = await patched(controlPlane, quota());
+    assert.equal(code, 0, stderr);
+    const [member = ''] = stdout.split(/^---$/m).filter((text) => text.includes('kind: EtcdMemberConfig'));
+    assert.equal(parse(member).extraArgs['quota-backend-bytes'], '4294967296');
+  });
+
+  it('have patches that fit an earlier contract', async () => {
+    const stack = firstStack();
+    const earlier = { ...stack, talos: { ...stack.talos, contract: 'v1.13' as const } };
+    const [main = ''] = (await (await MachineConfigs.create()).of(earlier, 'home-ctrl-1')).split(/^---$/m);
+    const earlierQuota = found('outages.md', 'etcd is full', /the patch is `(.*)`/);
     const apply = async (text: string, patch: string) => {
       const { code, stdout, stderr } = await patched(text, patch);
       assert.equal(code, 0, stderr);
@@ -97,7 +106,9 @@ describe("the runbooks' steps with talosctl, on the cluster that init proposes",
     const clusterOf = (text: string) =>
       (parse(text) as { cluster: { etcd: { extraArgs?: object }; ca: { crt: string }; acceptedCAs?: unknown } })
         .cluster;
-    assert.deepEqual(clusterOf(await apply(main, quota())).etcd.extraArgs, { 'quota-backend-bytes': '4294967296' });
+    assert.deepEqual(clusterOf(await apply(main, earlierQuota)).etcd.extraArgs, {
+      'quota-backend-bytes': '4294967296',
+    });
     const rotating = await apply(main, JSON.stringify({ cluster: { acceptedCAs: [{ crt: clusterOf(main).ca.crt }] } }));
     const removal = found('state.md', 'After a leak', /patch machineconfig --patch '(.*)'/);
     assert.ok(clusterOf(rotating).acceptedCAs);

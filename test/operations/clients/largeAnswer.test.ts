@@ -14,7 +14,23 @@ import { kubeconfigOf, localServer } from './localServer';
 const MIB = Buffer.alloc(2 ** 20);
 const TOO_LARGE = /larger than 256 MiB/;
 
+/** An answer that has not ended. It counts, and takes no memory, because each of its chunks is the same buffer. */
+async function unfinished(mebibytes: number) {
+  const open = new PassThrough();
+  const first = answerText(open);
+  for (let sent = 0; sent < mebibytes; sent++) await new Promise((resolve) => open.write(MIB, resolve));
+  return { open, first };
+}
+
 describe('an endless answer', () => {
+  // A busy machine needs longer for 256 MiB of new memory than a request may take.
+  let other: Awaited<ReturnType<typeof unfinished>>;
+  beforeEach(async () => void (other = await unfinished(250)));
+  afterEach(async () => {
+    other.open.destroy(new Error('closed'));
+    await assert.rejects(other.first, /closed/);
+  });
+
   let requests = 0;
   const server = localServer((_, response) => {
     requests++;
@@ -42,11 +58,11 @@ describe('an endless answer', () => {
     writeFileSync(program, '#!/bin/sh\nexec head -c 300000000 /dev/zero\n', { mode: 0o700 });
     await assert.rejects(new TalosCli('context: test\n', program).readFile('127.0.0.1', '/file'), TOO_LARGE);
   });
+});
 
-  it('shares the limit with the answers that arrive at the same time, except small ones', async () => {
-    const open = new PassThrough();
-    const first = answerText(open);
-    for (let sent = 0; sent < 256; sent++) await new Promise((resolve) => open.write(MIB, resolve));
+describe('the limit of answers', () => {
+  it('is shared with the answers that arrive at the same time, except small ones', async () => {
+    const { open, first } = await unfinished(256);
     await assert.rejects(answerText(Readable.from([MIB, MIB, MIB, MIB])), TOO_LARGE);
     assert.equal((await answerText(Readable.from([MIB]))).length, MIB.length);
     open.destroy(new Error('closed'));

@@ -40,7 +40,7 @@ tools:
   etcd: v3.7.5
   # API server, controller manager, scheduler and kubectl: one release.
   # renovate: datasource=go depName=k8s.io/kubernetes
-  kubernetes: v1.36.3
+  kubernetes: v1.38.0
   # renovate: datasource=go depName=sigs.k8s.io/kwok
   kwok: v0.8.0
   # renovate: datasource=go depName=github.com/versity/versitygw

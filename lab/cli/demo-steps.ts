@@ -1,4 +1,4 @@
-import { RELEASES } from '../real/site.js';
+import { NEWEST } from '../real/site.js';
 import type { Target } from './context.js';
 import { proxOps } from './in-lab.js';
 
@@ -30,7 +30,7 @@ export function demoSteps({ name }: Target, kubernetes: string): DemoStep[] {
 
 /** The same on real machines, from `init` on, with a new version of both Talos and Kubernetes. */
 export function realDemoSteps({ name }: Target): DemoStep[] {
-  const [, { talos, kubernetes }] = RELEASES;
+  const { talos, kubernetes } = NEWEST;
   const lab = (verb: string, ...args: string[]): string[] => proxOps('lab', verb, '--name', name, ...args);
   return [
     { title: 'Describe the cluster', command: lab('init', '--control-planes', '3', '--workers', '2') },

@@ -6,6 +6,7 @@ import type { LabOptions, RealLabOptions } from '../daemon/lab.js';
 import { commandFor } from '../daemon/record.js';
 import { elapsedText } from '../../tools/index.js';
 import { createLabProject, DEMO_RELEASE } from '../inventory/project.js';
+import { PREVIOUS } from '../real/site.js';
 import { LabNetwork } from '../world/network.js';
 import { clientOf, projectDirectory, type Output, type Target } from './context.js';
 import { withSimulation } from './demo-simulation.js';
@@ -77,7 +78,7 @@ export async function prepareDemo(
   if (options.machines === 'real') {
     if (options.size !== undefined)
       throw new LabError('--size is for emulated machines. Leave it out: the demo has 5 real ones', EXIT.usage);
-    return { lab: await prepareReal(target, options), kubernetes };
+    return { lab: await prepareReal(target, { ...options, talos: PREVIOUS.talos }), kubernetes };
   }
   const lab = await prepare(target, options, async () => {
     const found = await getTools();

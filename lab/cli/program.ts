@@ -5,6 +5,7 @@ import { commandFor, DEFAULT_NAME } from '../daemon/record.js';
 import { ANNOUNCEMENTS } from '../daemon/routes.js';
 import type { LabStatus } from '../daemon/status.js';
 import type { RealStatus } from '../real/routes.js';
+import { RELEASES } from '../real/site.js';
 import { clientOf, targetOf, type Output, type Target } from './context.js';
 import { demo, type DemoOptions } from './demo.js';
 import { down } from './down.js';
@@ -36,6 +37,11 @@ export function buildProgram(output: Output, finish: (exitCode: number) => void)
     .enablePositionalOptions()
     .exitOverride();
   withName(startOptions(program.command('up').description('start the lab')))
+    .addOption(
+      new Option('--talos <release>', 'real machines: start with this older release, to try upgrades').choices(
+        RELEASES.map(({ talos }) => talos),
+      ),
+    )
     .option('--foreground', 'stay in this terminal until Ctrl-C')
     .action((options: UpOptions & Named) =>
       run((options.machines === 'real' ? upReal : up)(targetOf(options.name), options, output)),
@@ -106,7 +112,7 @@ function startOptions(command: Command): Command {
         .choices(['emulated', 'real'])
         .default('emulated'),
     )
-    .addOption(new Option('--proxmox <release>', 'release of Proxmox VE (default: 9)').choices(['8.4', '9', '9.3']))
+    .addOption(new Option('--proxmox <release>', 'release of Proxmox VE (default: 9.3)').choices(['8.4', '9.3']))
     .option('--stack-file <file>', "stack file that lists the nodes (default: the project's Pulumi.lab.yaml)");
 }
 

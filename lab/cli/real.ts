@@ -9,7 +9,8 @@ import { alreadyRunning, commandFor, labState } from '../daemon/record.js';
 import { LAB_STACK } from '../inventory/project.js';
 import { checkHost } from '../real/host.js';
 import { ensureParts } from '../real/parts/index.js';
-import { RELEASES } from '../real/site.js';
+import type { RealStatus } from '../real/routes.js';
+import { releasesFrom } from '../real/site.js';
 import { addLabSettings } from '../real/stack-patches.js';
 import { LabNetwork } from '../world/network.js';
 import { clientWith, type Output, type Target } from './context.js';
@@ -39,7 +40,7 @@ export async function prepareReal({ name, directory }: Target, options: UpOption
     ...(options.proxmox && { proxmox: options.proxmox }),
     ...(options.plugins === 'installed' && { plugins: installedPlugins(process.env) }),
     tools: await ensureTools(['pulumi', 'talosctl', 'kubectl'], { progress: printProgress() }),
-    real: await ensureParts(warn),
+    real: await ensureParts(releasesFrom(options.talos), warn),
   };
 }
 
@@ -49,7 +50,9 @@ export async function upReal(target: Target, options: UpOptions, output: Output)
   output.out(
     [
       `lab '${name}' is running with real Talos machines (files: ${directory.path})`,
-      `Releases:              ${RELEASES.map(({ talos, kubernetes }) => `Talos ${talos}, Kubernetes ${kubernetes}`).join('; ')}`,
+      `Releases:              ${releasesFrom(options.talos)
+        .map(({ talos, kubernetes }) => `Talos ${talos}, Kubernetes ${kubernetes}`)
+        .join('; ')}`,
       `Describe a cluster:    ${commandFor('init', name)}`,
       `Build it:              ${commandFor('run', name)} prox-ops up`,
       `Shell in its network:  ${commandFor('run', name)}`,
@@ -61,7 +64,7 @@ export async function upReal(target: Target, options: UpOptions, output: Output)
 
 /** @param args further options of `prox-ops init`, which override the lab's. */
 export async function initReal(target: Target, args: string[], { out }: Output): Promise<number> {
-  const [{ talos, kubernetes }] = RELEASES;
+  const { talos, kubernetes } = (await clientWith('real', target).ask<RealStatus>('GET', '/status')).firstRelease;
   const answers = ['--talos', talos, '--kubernetes', kubernetes, '--image-factory', NETWORK.imageFactoryUrl];
   // With this folder, the project keeps its private files itself, and they end with the lab.
   mkdirSync(join(target.directory.project, '.prox-ops', 'stacks'), { recursive: true, mode: 0o700 });

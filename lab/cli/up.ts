@@ -1,4 +1,4 @@
-import { EXIT } from '../daemon/errors.js';
+import { EXIT, LabError } from '../daemon/errors.js';
 import { installedPlugins } from '../daemon/installed-plugins.js';
 import type { LabOptions } from '../daemon/lab.js';
 import { alreadyRunning, commandFor, DEFAULT_NAME, labState } from '../daemon/record.js';
@@ -17,6 +17,8 @@ export interface UpOptions {
   durations: 'fastest' | 'realistic';
   plugins: 'emulated' | 'installed';
   machines?: 'emulated' | 'real';
+  /** Of real machines: the first release, which `lab init` proposes. */
+  talos?: string;
   proxmox?: ProxmoxRelease;
   stackFile?: string;
   foreground?: boolean;
@@ -36,6 +38,8 @@ export async function prepare(
   options: UpOptions,
   getTools = (): Promise<LabOptions['tools']> => ensureTools(TOOL_NAMES, { progress: printProgress() }),
 ): Promise<LabOptions> {
+  if (options.talos !== undefined)
+    throw new LabError('--talos is for real machines. Leave it out: emulated ones run every release', EXIT.usage);
   const found = labState(directory);
   if (found.state === 'running') throw alreadyRunning(found.record);
   const project = projectDirectory();

@@ -1,4 +1,5 @@
 import { parseAllDocuments, stringify } from 'yaml';
+import { withoutNewerDocuments } from '../talos/newer-documents.js';
 import { issue, loadAuthority } from '../world/certificates.js';
 
 /** The lab's own access to the Kubernetes API. A secret. */
@@ -16,7 +17,9 @@ interface Configuration {
 
 /** @returns undefined unless one of the machine configurations is that of a control plane. */
 export async function adminOf(configurations: string[]): Promise<Admin | undefined> {
-  const documents = configurations.flatMap((text) => parseAllDocuments(text).map((one) => one.toJS() as Configuration));
+  const documents = configurations.flatMap((text) =>
+    parseAllDocuments(withoutNewerDocuments(text)).map((one) => one.toJS() as Configuration),
+  );
   const { cluster } = documents.find((document) => document.cluster?.ca?.key) ?? {};
   if (!cluster?.ca?.key) return undefined;
   const ca = atob(cluster.ca.crt);

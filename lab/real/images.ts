@@ -29,7 +29,7 @@ export interface Image {
  * @param name the last part of the image's name, for example kubelet.
  */
 export function imageOf(parts: Parts, name: string, tag: string): Image | undefined {
-  const single = (path: string, source: string, ...below: string[]): Image => ({
+  const single = (path: string, source: string, ...below: Layer[]): Image => ({
     layers: [...below, { programs: { [path]: source } }],
     entrypoint: `/${path}`,
   });
@@ -41,10 +41,14 @@ export function imageOf(parts: Parts, name: string, tag: string): Image | undefi
     return { layers: [parts.base, { programs }] };
   }
   switch (name) {
-    case 'etcd':
-      return /^v?3\.6\./.test(tag) ? single('usr/local/bin/etcd', join(parts.services, name)) : undefined;
+    case 'etcd': {
+      const services = parts.services[/\d+\.\d+/.exec(tag)?.[0] ?? ''];
+      return services === undefined ? undefined : single('usr/local/bin/etcd', join(services, name));
+    }
     case 'flannel':
-      return single('opt/bin/flanneld', join(parts.flannel, 'flanneld'), parts.base);
+      return single('opt/bin/flanneld', join(parts.flannel, 'flanneld'), parts.base, {
+        programs: { 'opt/bin/install-conf': script('install-conf') },
+      });
     case 'coredns':
       return single(name, join(parts.pods, name));
     case 'agnhost':

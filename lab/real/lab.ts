@@ -53,7 +53,18 @@ export function startRealLab(options: RealLabOptions): Promise<Pick<Closers, 'cl
     const traffic = new Traffic(directory, options.tools.kubectl);
     closers.add(() => traffic.close());
     const environment = realEnvironment(options, directory, world);
-    const routes = realRoutes({ environment, board, proxmox, metal, images, fleet, traffic, addedImages, router });
+    const routes = realRoutes({
+      environment,
+      firstRelease: parts.releases[0]!,
+      board,
+      proxmox,
+      metal,
+      images,
+      fleet,
+      traffic,
+      addedImages,
+      router,
+    });
     const server = new ControlServer(credentials.controlToken, routes);
     closers.add(() => server.close());
     await server.listenOnSocket(controlSocket(process.pid));

@@ -22,6 +22,7 @@ const GENERATED = [
 /** What the root file system of a release has both in a container and in a VM. */
 export function talosLayout(parts: Parts, version: string): Layout {
   const talos = parts.talos[version]!;
+  const services = parts.services[parts.releases.find((release) => release.talos === version)!.etcd]!;
   return {
     folders: FOLDERS,
     texts: {
@@ -35,8 +36,8 @@ export function talosLayout(parts: Parts, version: string): Layout {
     },
     programs: {
       'usr/bin/init': join(talos, 'machined'),
-      'usr/bin/containerd': join(parts.services, 'containerd'),
-      'usr/bin/containerd-shim-runc-v2': join(parts.services, 'containerd-shim-runc-v2'),
+      'usr/bin/containerd': join(services, 'containerd'),
+      'usr/bin/containerd-shim-runc-v2': join(services, 'containerd-shim-runc-v2'),
       'usr/lib/libseccomp.so.2': join(parts.runc, 'libseccomp.so.2'),
     },
     links: { 'etc/ssl/certs/ca-certificates': 'ca-certificates.crt', 'etc/pki': 'ssl', 'etc/ca-certificates': 'ssl' },

@@ -13,10 +13,12 @@ import { dataDiskResources } from './disks.js';
 import type { RealFleet } from './fleet.js';
 import type { Image } from './images.js';
 import type { RealMachine } from './machine.js';
+import type { RealRelease } from './site.js';
 import type { Traffic } from './traffic.js';
 import type { BareMetal } from '../world/bare-metal.js';
 
 export interface RealStatus extends Pick<LabStatus, 'failures'> {
+  firstRelease: RealRelease;
   /** The running ones. A new VM with the same id has a higher generation. Memory is in MiB. */
   machines: {
     node: string;
@@ -38,6 +40,7 @@ export interface StandIns {
 
 export interface RealComposition {
   environment: LabEnvironment;
+  firstRelease: RealRelease;
   board: Board;
   proxmox: ProxmoxCluster;
   metal: BareMetal;
@@ -95,9 +98,9 @@ function standIns({ hardware }: RealMachine, kind: string): StandIns {
   return { resources: [{ metadata: { id: 'platformmetadata' }, spec }], only: true };
 }
 
-function status({ fleet, board }: RealComposition): RealStatus {
+function status({ fleet, board, firstRelease }: RealComposition): RealStatus {
   const machines = fleet.running().map(({ hardware: { name, vmid, generation, host, memory }, address, disk }) => {
     return { node: name, vmid, generation, host, address, memory, talos: disk.content.image?.version ?? '' };
   });
-  return { machines: machines.sort((a, b) => a.vmid - b.vmid), failures: board.failures() };
+  return { firstRelease, machines: machines.sort((a, b) => a.vmid - b.vmid), failures: board.failures() };
 }

@@ -1,11 +1,15 @@
 import { ensurePart, type Report } from '../real/parts/cache.js';
 import { goPrograms, TALOS, talosModule } from '../real/parts/go-programs.js';
 import { ensureParts, type Parts } from '../real/parts/index.js';
-import { RELEASES } from '../real/site.js';
+import type { RealRelease } from '../real/site.js';
 import { debianPart } from './debian.js';
 import { diskImagePart, installerPart, type Platform } from './imager.js';
 import { initramfsPart } from './initramfs.js';
 
+const RELEASES = [
+  { talos: 'v1.12.6', kubernetes: 'v1.33.4', etcd: '3.6' },
+  { talos: 'v1.13.0', kubernetes: 'v1.34.3', etcd: '3.6' },
+] as const satisfies RealRelease[];
 export const [EARLIER_RELEASE, RELEASE] = RELEASES;
 /** An installer may have the same Talos as the disk image. Its schematic shows which of the two has booted. */
 export const SCHEMATICS = { disk: 'd'.repeat(64), installer: 'e'.repeat(64) } as const;
@@ -26,7 +30,7 @@ const BOOT = { init: `${TALOS}/internal/app/init`, installer: `${TALOS}/cmd/inst
 /** Builds or downloads what the cache lacks. */
 export async function ensureVmParts(platform: Platform, report: Report): Promise<VmParts> {
   const debian = await ensurePart(debianPart(), report);
-  const real = await ensureParts(report);
+  const real = await ensureParts(RELEASES, report);
   const parts: VmParts = { platform, real, debian, disk: '', installers: {} };
   for (const { talos: version } of RELEASES) {
     const boot = await ensurePart(await goPrograms(`talos-boot-${version}`, talosModule(version), BOOT), report);

@@ -9,6 +9,7 @@ import { clientOf, type Target, targetOf } from '../../lab/cli/context';
 import { requestsText } from '../../lab/cli/real-view';
 import { SHORT_WATCH } from '../../lab/inventory/project';
 import type { RealStatus } from '../../lab/real/routes';
+import { NEWEST, type RealRelease } from '../../lab/real/site';
 import type { Requests } from '../../lab/real/tally';
 import { runProgram } from '../../tools/process';
 import { REPOSITORY } from '../support/stack-files';
@@ -24,16 +25,39 @@ export class RealLab {
   ) {}
 
   /** Starts the lab and runs `init`. The lab ends with this process. */
-  static async start(name: string, controlPlanes: number, workers: number, ...options: string[]): Promise<RealLab> {
-    const lab = await RealLab.empty(name);
+  static start(name: string, controlPlanes: number, workers: number, ...options: string[]): Promise<RealLab> {
+    return RealLab.startWith(NEWEST, name, controlPlanes, workers, ...options);
+  }
+
+  /** The same with an older release. The later ones can follow. */
+  static async startWith(
+    first: RealRelease,
+    name: string,
+    controlPlanes: number,
+    workers: number,
+    ...options: string[]
+  ): Promise<RealLab> {
+    const lab = await RealLab.empty(name, first);
     await lab.succeeds('init', '--control-planes', `${controlPlanes}`, '--workers', `${workers}`, ...options);
     return lab;
   }
 
   /** The same without a stack file. */
-  static async empty(name: string): Promise<RealLab> {
+  static async empty(name: string, { talos } = NEWEST): Promise<RealLab> {
     const plugins = process.env['PROX_OPS_TEST_PLUGINS'] ?? 'emulated';
-    const up = [LAB, 'up', '--name', name, '--machines', 'real', '--plugins', plugins, '--foreground'];
+    const up = [
+      LAB,
+      'up',
+      '--name',
+      name,
+      '--machines',
+      'real',
+      '--talos',
+      talos,
+      '--plugins',
+      plugins,
+      '--foreground',
+    ];
     const child = spawn('setpriv', ['--pdeathsig=TERM', process.execPath, ...up], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { clientOf } from '../../lab/cli/context';
-import { RELEASES } from '../../lab/real/site';
+import { NEWEST } from '../../lab/real/site';
 import { keptServing } from '../../lab/real/tally';
 import type { Node } from '../../operations/src/clients/kubernetesObjects';
 import { manualMetadataOf } from '../../operations/src/node/manualMetadata';
@@ -9,7 +9,6 @@ import { isAlive } from '../../lab/daemon/alive';
 import { eventually, inPhotos, MINUTE, RealLab, startPhotos } from './harness';
 import { hostState, processesOf } from './host';
 
-const [OLD, NEW] = RELEASES;
 /** The only node on its host. */
 const LOST = 'lab-ctrl-3';
 const REPLACED = ['lab-ctrl-2', 'lab-work-1'];
@@ -54,13 +53,10 @@ describe('a cluster of real Talos nodes', function () {
     assert.deepEqual(await lab.apiServers(), ['ok', 'ok', 'ok']);
   });
 
-  it('gets a release on a control plane and a worker, and loses no request and no data', async () => {
+  it('gets new VMs for a control plane and a worker, and loses no request and no data', async () => {
     const { taints, ...metadata } = MANUAL;
-    await Promise.all([
-      lab.proxOps('release', NEW.talos),
-      lab.kubectl('patch', 'node', 'lab-work-1', '-p', JSON.stringify({ metadata, spec: { taints } })),
-    ]);
-    const { replaced, requests } = await lab.watching(() => lab.proxOps('roll', '--yes', '--nodes', ...REPLACED));
+    await lab.kubectl('patch', 'node', 'lab-work-1', '-p', JSON.stringify({ metadata, spec: { taints } }));
+    const { replaced, requests } = await lab.watching(() => lab.proxOps('roll', '--yes', '--replace', ...REPLACED));
     assert.deepEqual(replaced.sort(), REPLACED);
     for (const { metadata, spec, status } of (await lab.get<{ items: Node[] }>('nodes', '--show-managed-fields'))
       .items) {
@@ -69,11 +65,10 @@ describe('a cluster of real Talos nodes', function () {
         manualMetadataOf({ metadata, ...(spec && { spec }) }),
         metadata.name === 'lab-work-1' ? MANUAL : { labels: {}, annotations: {}, taints: [] },
       );
-      const { talos } = REPLACED.includes(metadata.name) ? NEW : OLD;
       const ready = status?.conditions?.find(({ type }) => type === 'Ready')?.status;
       assert.deepEqual(
         [ready, spec?.unschedulable, status?.nodeInfo?.osImage],
-        ['True', undefined, `Talos (${talos})`],
+        ['True', undefined, `Talos (${NEWEST.talos})`],
       );
     }
     assert.deepEqual(await lab.apiServers(), ['ok', 'ok', 'ok']);

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { command } from '../command.js';
 import { layOut } from '../layout.js';
-import { RELEASES } from '../site.js';
+import type { RealRelease } from '../site.js';
 import { ensurePart, type Part, type Report } from './cache.js';
 import { goModule, goPrograms, talosPart } from './go-programs.js';
 import { condaPrograms, debianFiles } from './packages.js';
@@ -12,8 +12,9 @@ export interface Parts {
   base: string;
   /** runc with its libseccomp, and `CNI_PLUGINS`. */
   runc: string;
-  /** containerd, its shim, and etcd. */
-  services: string;
+  releases: readonly RealRelease[];
+  /** containerd, its shim, and etcd, by the minor release of etcd. */
+  services: Record<string, string>;
   /** coredns and labtool. */
   pods: string;
   flannel: string;
@@ -31,28 +32,30 @@ const SERVICES = {
   'containerd-shim-runc-v2': 'github.com/containerd/containerd/v2/cmd/containerd-shim-runc-v2',
   etcd: 'go.etcd.io/etcd/server/v3',
 };
+const SERVICES_MODULE: Record<string, string> = { '3.6': 'talos-1.13', '3.7': 'pods' };
 const RUNC = ['runc==1.4.1', 'libseccomp==2.6.0', 'cni-plugins==1.3.0'];
 const FLANNEL = { flanneld: 'github.com/flannel-io/flannel' };
 const PODS = { coredns: './coredns', labtool: './labtool' };
 
 /** Builds or downloads what the cache lacks. The downloads come first, because they fail sooner. */
-export async function ensureParts(report: Report): Promise<Parts> {
+export async function ensureParts(releases: readonly RealRelease[], report: Report): Promise<Parts> {
   const ensure = async (part: Part | Promise<Part>): Promise<string> => ensurePart(await part, report);
   const each = async (
-    name: 'talos' | 'kubernetes',
+    name: keyof RealRelease,
     part: (version: string) => Part | Promise<Part>,
   ): Promise<Record<string, string>> => {
     const folders: Record<string, string> = {};
-    for (const release of RELEASES) folders[release[name]] = await ensure(part(release[name]));
+    for (const release of releases) folders[release[name]] = await ensure(part(release[name]));
     return folders;
   };
   const plugins = CNI_PLUGINS.map((name) => `lib/cni/${name}`);
   return {
+    releases,
     base: await ensure(basePart()),
     runc: await ensure(condaPrograms('runc', RUNC, ['bin/runc', 'lib/libseccomp.so.2', ...plugins])),
     kubernetes: await each('kubernetes', kubernetesPart),
     talos: await each('talos', talosPart),
-    services: await ensure(goPrograms('containerd-etcd', goModule('talos-1.13'), SERVICES)),
+    services: await each('etcd', (etcd) => goPrograms('containerd-etcd', goModule(SERVICES_MODULE[etcd]!), SERVICES)),
     pods: await ensure(goPrograms('coredns-labtool', goModule('pods'), PODS)),
     flannel: await ensure(goPrograms('flannel', goModule('pods'), FLANNEL, { cgo: true })),
     agnhost: await ensure(goPrograms('agnhost', goModule('agnhost'), { agnhost: '.' })),

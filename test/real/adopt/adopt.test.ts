@@ -6,17 +6,17 @@ import { isSeq, parseDocument } from 'yaml';
 import { clientOf } from '../../../lab/cli/context';
 import { installTalos } from '../../../lab/handmade/cluster';
 import type { HandmadeNode, HandmadeSpec } from '../../../lab/handmade/spec';
-import { GATEWAY, RELEASES } from '../../../lab/real/site';
-import { labPatches } from '../../../lab/real/stack-patches';
+import { GATEWAY, NEWEST, PREVIOUS } from '../../../lab/real/site';
+import { labPatches, talosDocument } from '../../../lab/real/stack-patches';
 import { LabNetwork } from '../../../lab/world/network';
 import { hostname } from '../../support/handmade';
 import { surprises, type Machine, type PlanOutput } from '../../support/unnamed-changes';
 import { eventually, MINUTE, RealLab, shellOn } from '../harness';
 
-const [OLD, NEW] = RELEASES;
+const [OLD, NEW] = [{ ...NEWEST, kubernetes: PREVIOUS.kubernetes }, NEWEST];
 const VIP = '192.168.77.50';
 
-function node(name: string, role: HandmadeNode['role'], last: number, link: object): HandmadeNode {
+function node(name: string, role: HandmadeNode['role'], last: number, ...more: object[]): HandmadeNode {
   const address = `192.168.77.${last}`;
   const options = {
     ...{ cpu: 'host', cores: '2', memory: '4096', scsihw: 'virtio-scsi-single', ostype: 'l26' },
@@ -25,10 +25,15 @@ function node(name: string, role: HandmadeNode['role'], last: number, link: obje
     ide2: 'local-lvm:cloudinit',
     ipconfig0: `ip=${address}/24,gw=${GATEWAY}`,
   };
-  const interfaces = [
-    { interface: 'eth0', addresses: [`${address}/24`], routes: [{ network: '0.0.0.0/0', gateway: GATEWAY }], ...link },
+  const own = [
+    talosDocument('LinkConfig', {
+      name: 'eth0',
+      addresses: [{ address: `${address}/24` }],
+      routes: [{ gateway: GATEWAY }],
+    }),
+    talosDocument('ResolverConfig', { nameservers: [{ address: GATEWAY }] }),
+    talosDocument('KubeletConfig', { config: { maxPods: 77 } }),
   ];
-  const machine = { network: { interfaces, nameservers: [GATEWAY] }, kubelet: { extraConfig: { maxPods: 77 } } };
   return {
     name,
     role,
@@ -37,13 +42,16 @@ function node(name: string, role: HandmadeNode['role'], last: number, link: obje
     address,
     extensions: [],
     options,
-    patches: [hostname(name), ...labPatches(role), { machine }],
+    patches: [hostname(name), ...labPatches(), ...own, ...more],
   };
 }
 
-const VMS = [node('ctrl', 'controlplane', 51, { vip: { ip: VIP } }), node('work', 'worker', 52, {})] as const;
+const VMS = [
+  node('ctrl', 'controlplane', 51, talosDocument('Layer2VIPConfig', { name: VIP, link: 'eth0' })),
+  node('work', 'worker', 52),
+] as const;
 const WITHOUT_VM: HandmadeNode = {
-  ...node('nuc', 'worker', 53, {}),
+  ...node('nuc', 'worker', 53),
   ...{ vmid: 1, host: '', options: {} },
   metal: { uuid: '4c4c4544-0000-4000-8000-000000000053', mac: '02:00:00:00:00:53', gateway: GATEWAY, prefix: 24 },
 };
@@ -96,7 +104,7 @@ describe('a cluster of real nodes that was made with talosctl', function () {
   before(async function () {
     // A new machine compiles Talos first.
     this.timeout(45 * MINUTE);
-    lab = await RealLab.empty('test-adopt');
+    lab = await RealLab.empty('test-adopt', PREVIOUS);
     const { kubernetes, kubeconfig } = lab.target.directory;
     await clientOf(lab.target).ask('POST', '/handmade', { spec: SPEC });
     talosconfig = await installTalos(talosctl, SPEC, join(kubernetes, 'home'));
@@ -175,7 +183,7 @@ describe('a cluster of real nodes that was made with talosctl', function () {
     const pods = () => lab.kubectl('get', 'pods', '-l', 'app=album', '-o', 'jsonpath={..containerID}');
     const before = await pods();
     lab.set('rollout', undefined);
-    const setting = { machine: { sysctls: { 'net.ipv4.tcp_keepalive_time': '601' } } };
+    const setting = talosDocument('SysctlConfig', { params: { 'net.ipv4.tcp_keepalive_time': '601' } });
     lab.set('talos.patches.cluster', [...clusterPatches(), setting]);
     assert.deepEqual((await roll()).replaced, []);
     const values = await read('/proc/sys/net/ipv4/tcp_keepalive_time');
@@ -183,8 +191,8 @@ describe('a cluster of real nodes that was made with talosctl', function () {
     assert.equal(await pods(), before);
   });
 
-  it('gets a new Talos in place, on its VMs and on the node without one', async () => {
-    await lab.proxOps('release', NEW.talos, '--kubernetes', OLD.kubernetes);
+  it('gets a new image in place, on its VMs and on the node without one', async () => {
+    lab.set('talos.extensions.standard', ['siderolabs/iscsi-tools']);
     const { output, replaced } = await roll('--strategy', 'in-place');
     assert.match(output, /installing \S+\/metal-installer\//);
     assert.deepEqual(replaced, []);

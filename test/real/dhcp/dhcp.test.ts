@@ -2,10 +2,9 @@ import assert from 'node:assert/strict';
 import type { V1NodeList, V1PodList } from '@kubernetes/client-node';
 import { clientOf } from '../../../lab/cli/context';
 import { type ReservedLease, reservedLeases } from '../../../lab/real/dhcp-server';
-import { RELEASES } from '../../../lab/real/site';
+import { NEWEST as NEW, PREVIOUS as OLD } from '../../../lab/real/site';
 import { eventually, MINUTE, RealLab } from '../harness';
 
-const [OLD, NEW] = RELEASES;
 const WORKERS = ['lab-work-1', 'lab-work-2', 'lab-work-3'];
 const NODES = ['lab-ctrl-1', ...WORKERS];
 /** One that a network namespace has for itself. */
@@ -21,7 +20,7 @@ describe('real Talos nodes that get their addresses from DHCP', function () {
   before(async function () {
     // A new machine compiles Talos first.
     this.timeout(45 * MINUTE);
-    lab = await RealLab.start('test-dhcp', 1, 3);
+    lab = await RealLab.startWith(OLD, 'test-dhcp', 1, 3);
     lab.set('roles.worker.memory', 8192);
     lab.set('cluster.dhcp', true);
     for (const [index, name] of NODES.entries())

@@ -8,6 +8,7 @@ import type { V1Namespace, V1Node, V1NodeList, V1Pod, V1PodList } from '@kuberne
 import { triggerManifests } from '../../../config/automation/triggerObjects';
 import { clientOf } from '../../../lab/cli/context';
 import { command } from '../../../lab/real/command';
+import { OLDEST } from '../../../lab/real/site';
 import { ensureTools } from '../../../tools/index';
 import { AUTOMATION } from '../../components/support/automation';
 import { configIn } from '../../support/typed-stacks';
@@ -93,7 +94,7 @@ describe('a rollout from inside a cluster of real Talos nodes', function () {
     // A new machine compiles Talos and Argo first.
     this.timeout(60 * MINUTE);
     Object.assign(process.env, keys);
-    lab = await RealLab.start('test-in-cluster', 1, 2);
+    lab = await RealLab.startWith(OLDEST, 'test-in-cluster', 1, 2);
     backend = await serve('bucket.ts', (await ensureTools(['versitygw'])).versitygw, inLab('s3'));
     await addIdleController(lab);
     await proxOps('up');

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import type { V1DaemonSet, V1LeaseList, V1Node, V1NodeList, V1PodList } from '@kubernetes/client-node';
-import { RELEASES } from '../../../lab/real/site';
+import { NEWEST as NEW, PREVIOUS as OLD, type RealRelease } from '../../../lab/real/site';
+import { talosDocument } from '../../../lab/real/stack-patches';
 import { keptServing } from '../../../lab/real/tally';
 import { eventually, inPhotos, MINUTE, RealLab, shellOn, startPhotos } from '../harness';
 import { processesOf } from '../host';
 import { testPower } from './power';
 
-const [OLD, NEW] = RELEASES;
 const PLANES = ['lab-ctrl-1', 'lab-ctrl-2', 'lab-ctrl-3'];
 const WORKERS = ['lab-work-1', 'lab-work-2'];
 const ALL_SERVE = ['ok', 'ok', 'ok'];
@@ -21,11 +21,11 @@ describe('a cluster of real Talos nodes that grows and has bad days', function (
   before(async function () {
     // A new machine compiles Talos first.
     this.timeout(45 * MINUTE);
-    lab = await RealLab.start('test-life', 1, 2);
+    lab = await RealLab.startWith(OLD, 'test-life', 1, 2);
   });
   after(() => lab?.close());
 
-  async function assertReadyWith({ talos, kubernetes }: (typeof RELEASES)[number], planes: string[]) {
+  async function assertReadyWith({ talos, kubernetes }: RealRelease, planes: string[]) {
     const nodes = (await lab.get<V1NodeList>('nodes')).items.map(({ metadata, spec, status }) => {
       const ready = status?.conditions?.find(({ type }) => type === 'Ready')?.status;
       return [metadata?.name, ready, spec?.unschedulable, status?.nodeInfo?.osImage, status?.nodeInfo?.kubeletVersion];
@@ -172,7 +172,9 @@ describe('a cluster of real Talos nodes that grows and has bad days', function (
 
   it('loses one control plane to a release whose API server cannot start, and keeps the API', async () => {
     await lab.proxOps('release', NEW.talos, '--kubernetes', NEW.kubernetes);
-    lab.set('talos.patches.controlplane.0.cluster.apiServer', { extraArgs: { 'no-such-flag': 'true' } });
+    lab.set('talos.patches.controlplane', [
+      talosDocument('KubeAPIServerConfig', { extraArgs: { 'no-such-flag': 'true' } }),
+    ]);
     lab.set('rollout', { rollback: 'manual', nodeReadyTimeout: 130, maxRemediations: 0 });
 
     const { replaced, requests } = await lab.watching(async () => {
@@ -192,7 +194,7 @@ describe('a cluster of real Talos nodes that grows and has bad days', function (
   });
 
   it('gets the corrected release on that node and on all others, and loses no request and no data', async () => {
-    lab.set('talos.patches.controlplane.0.cluster.apiServer', undefined);
+    lab.set('talos.patches.controlplane', undefined);
     lab.set('rollout', undefined);
     dedicateWorker('video');
 

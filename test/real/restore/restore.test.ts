@@ -2,11 +2,10 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
-import { RELEASES } from '../../../lab/real/site';
+import { NEWEST as NEW, PREVIOUS } from '../../../lab/real/site';
 import { REPOSITORY } from '../../support/stack-files';
 import { eventually, inPhotos, MINUTE, RealLab, startPhotos } from '../harness';
 
-const [, NEW] = RELEASES;
 const WORKER = 'lab-work-1';
 /** What the lab sets, and a new laptop does not have. */
 const ACCESS = ['PULUMI_BACKEND_URL', 'PULUMI_CONFIG_PASSPHRASE_FILE', 'PULUMI_STACK', 'PROXMOX_VE_API_TOKEN'];
@@ -25,7 +24,7 @@ describe('backups of one control plane and one worker on real Talos', function (
   before(async function () {
     // A new machine compiles Talos first.
     this.timeout(45 * MINUTE);
-    lab = await RealLab.start('test-restore', 1, 1);
+    lab = await RealLab.startWith(PREVIOUS, 'test-restore', 1, 1);
   });
   after(() => lab?.close());
 

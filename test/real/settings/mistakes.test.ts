@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { V1NodeList, V1PodList, V1PodSpec } from '@kubernetes/client-node';
 import { pinnedImage } from '../../../config/shapes/pins';
-import { GATEWAY, PORTS } from '../../../lab/real/site';
+import { GATEWAY, OLDEST, PORTS } from '../../../lab/real/site';
 import { MINUTE, RealLab } from '../harness';
 import { testComeBack } from './comeBack';
 
@@ -17,7 +17,7 @@ describe('mistakes in the settings of real Talos nodes', function () {
 
   before(async function () {
     this.timeout(45 * MINUTE);
-    lab = await RealLab.start('test-mistakes', 1, 2);
+    lab = await RealLab.startWith(OLDEST, 'test-mistakes', 1, 2);
     const files = [{ op: 'create', path: RESOLV_CONF, permissions: 0o644, content: `nameserver ${GATEWAY}\n` }];
     lab.set('talos.patches.cluster.1', { machine: { files } });
     await lab.proxOps('up');

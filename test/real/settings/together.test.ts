@@ -1,16 +1,14 @@
 import assert from 'node:assert/strict';
 import type { V1NodeList } from '@kubernetes/client-node';
-import { RELEASES } from '../../../lab/real/site';
+import { NEWEST as NEW, PREVIOUS } from '../../../lab/real/site';
 import { MINUTE, RealLab } from '../harness';
-
-const [, NEW] = RELEASES;
 
 describe('real Talos nodes with several edits at once', function () {
   this.timeout(25 * MINUTE);
   let lab: RealLab;
 
   before(async () => {
-    lab = await RealLab.start('test-together', 1, 3);
+    lab = await RealLab.startWith(PREVIOUS, 'test-together', 1, 3);
     lab.set('roles.worker.memory', 8192);
     await lab.proxOps('up');
     await lab.succeeds('monitor', '--wait');

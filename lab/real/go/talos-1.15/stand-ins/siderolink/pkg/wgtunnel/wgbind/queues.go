@@ -1,0 +1,3 @@
+package wgbind
+
+func NewQueuePair(int, int) any { return nil }

@@ -1,0 +1,6 @@
+package wireguard
+
+const (
+	LinkMTU          = 0
+	PeerDownInterval = 0
+)

@@ -1,0 +1,3 @@
+module github.com/anatol/smart.go
+
+go 1.27.0

@@ -102,6 +102,13 @@ describe('settings that Talos 1.13 does not know, under its contract', () => {
     assert.deepEqual(parse(await new TalosCli('').secretsOf(live)).certs, parse(secrets).certs);
   });
 
+  it('quote a text with a space at the end of a line, as the library of Talos 1.13 did', async () => {
+    const config = stack([{ machine: { nodeAnnotations: { a: 'one \n\t"ü" 🙂\n' } } }], 'v1.13.9');
+    const { first } = planCluster(config);
+    const text = await renderMachine(config, first, secrets, patchLayers(config, first, 'image'));
+    assert.ok(text.includes('a: "one \\n\\t\\"ü\\" \\U0001F642\\n"\n'));
+  });
+
   it('may have a secret under any name', () => {
     const beacon = { name: 'home', interval: '5m', community: 'lighthouse' };
     const shown = [

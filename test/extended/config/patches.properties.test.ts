@@ -19,7 +19,7 @@ const SEED = Number(process.env['PROX_OPS_TEST_SEED'] ?? 1);
 const TYPES: Record<string, string> = schema.types;
 const VALUES: Record<string, string> = schema.values;
 /** These move into a ResolverConfig or a TimeSyncConfig, which test/extended/config/newDocuments.test.ts follows. */
-const MOVED = /^machine\.(network\.(nameservers|searchDomains|disableSearchDomain)|time\.servers)$/;
+const MOVED = /^machine\.(network\.(nameservers|searchDomains|disableSearchDomain)|time\.servers|features\.hostDNS)$/;
 const NEW_FIELD = fc.constantFrom<unknown>(false, 0, '', [], ['a'], { on: false });
 
 /** Values of a setting, most of them empty. Undefined for one with a special syntax, like an address. */

@@ -250,6 +250,7 @@ require (
 	github.com/siderolabs/go-blockdevice/v2 v2.0.38 // indirect
 	github.com/siderolabs/go-circular v0.2.3 // indirect
 	github.com/siderolabs/go-cmd v0.2.1 // indirect
+	github.com/siderolabs/go-debug v0.6.3 // indirect
 	github.com/siderolabs/go-kubeconfig v0.1.2 // indirect
 	github.com/siderolabs/go-kubernetes v0.2.41 // indirect
 	github.com/siderolabs/go-lldp v0.1.0 // indirect

@@ -111,8 +111,6 @@ export class FakeKubernetes implements Kubernetes {
   readonly nodes = new Map<string, Machine>();
   readonly unready = new Set<string>();
 
-  constructor(private readonly world: World) {}
-
   /** The etcd data that the last bootstrap restored. */
   begun: KeyValue[] = [];
   kept: KeyValue[] = [{ key: Buffer.from('/registry/namespaces/kept'), value: Buffer.from('a value') }];

@@ -60,7 +60,7 @@ export class Site {
       signal,
     };
     this.hypervisors = new FakeHypervisors(this.world);
-    this.kubernetes = new FakeKubernetes(this.world);
+    this.kubernetes = new FakeKubernetes();
     this.images = new ImageFactory(this.world);
     this.schematic = this.images.register(EXTENSIONS);
     const { hypervisors, kubernetes, storage, images } = this;

@@ -1,4 +1,4 @@
-// Talos 1.14. The libraries have the versions of ../talos-1.15, so they are compiled once.
+// Talos 1.14. Most libraries have the versions of ../talos-1.15, so they are compiled once.
 module prox-ops.local/lab/real/talos-1.14
 
 go 1.27.0
@@ -355,3 +355,5 @@ require (
 	sigs.k8s.io/structured-merge-diff/v7 v7.0.1 // indirect
 	sigs.k8s.io/yaml v1.6.0 // indirect
 )
+
+replace github.com/cosi-project/runtime => github.com/cosi-project/runtime v1.16.2

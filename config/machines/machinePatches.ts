@@ -1,3 +1,4 @@
+import { formOf } from '@prox-ops/operations/talosForm/olderForm';
 import { contractOf, hasDocumentForm, hasHostnameDocument } from '../releases/contract';
 import { hostOf } from '../values/ip';
 import { patchText } from '../reading/patchText';
@@ -43,7 +44,12 @@ function writtenPatches(config: StackConfig, node: NodePlan, installer: string):
 
 /** What the patches of a node mean, in the older form under every contract. So a rule knows a setting in one place. */
 export function tracedLayers(config: StackConfig, node: NodePlan, installer: string): Layer[] {
-  const layers = olderLayers(writtenPatches(config, node, installer), node.role).map(({ patch, written }) => ({
+  const patches = writtenPatches(config, node, installer);
+  // A document that reaches the node as it is keeps its settings, whatever a later patch deletes from the main one.
+  const isKept = (patch: Mapping): boolean =>
+    hasDocumentForm(contractOf(config, node.release)) && formOf(patch)?.isOwn?.(patch) === true;
+  const ordered = [...patches.filter((patch) => !isKept(patch)), ...patches.filter(isKept)];
+  const layers = olderLayers(ordered, node.role).map(({ patch, written }) => ({
     patch: withNodeValues(config.cluster, node, patch),
     written,
   }));

@@ -4,6 +4,7 @@ import { riskyChanges } from '@prox-ops/operations/methods/settings/differences'
 import { asWritten, documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { secretsFile } from '../../../components/talosctl';
 import { failuresOf } from '../../../config/failures/index';
+import { patchedMachines } from '../../../config/failures/machine';
 import { patchLayers } from '../../../config/machines/machinePatches';
 import { planCluster } from '../../../config/plan';
 import { valueAt } from '../../../config/reading/values';
@@ -42,6 +43,20 @@ describe('machine configurations with a contract from v1.14 on', function () {
     const of = (kind?: string) => asWritten(text).find((one) => one['kind'] === kind);
     return { text, of };
   }
+
+  it("shows the rules a document's setting that a patch deletes only from the main one", async () => {
+    const config = stack([
+      document('KernelModuleConfig', { name: 'nvidia' }),
+      document('SysctlConfig', { params: { 'vm.swappiness': '1' } }),
+      { machine: { kernel: { modules: [{ name: 'old' }] }, sysctls: { 'vm.nr_hugepages': '1' } } },
+      { machine: { kernel: { modules: DELETION }, sysctls: DELETION } },
+    ]);
+    const { of } = await render(config);
+    assert.ok(of('KernelModuleConfig') && of('SysctlConfig'));
+    const { setting } = patchedMachines(config)[0]!;
+    assert.deepEqual(setting('machine.kernel.modules'), [{ name: 'nvidia' }]);
+    assert.deepEqual(setting('machine.sysctls'), { 'vm.swappiness': '1' });
+  });
 
   /** What a contract adds to v1.13 without any patch. */
   const DEFAULTS = {

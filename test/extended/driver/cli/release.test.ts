@@ -50,7 +50,8 @@ describe('release with only --kubernetes', function () {
       execFileSync(process.execPath, [...COMMAND.slice(0, -2), ...more], { cwd, encoding: 'utf8' });
     const pinned = knownPins().release;
     const newer = { ...pinned, kubernetes: pinned.kubernetes.replace(/\d+$/, '99') };
-    for (const release of [pinned, newer]) await setRelease(join(cwd, 'Pulumi.lab.yaml'), release);
+    const between = { ...pinned, kubernetes: 'v1.37.4' };
+    for (const release of [between, pinned, newer]) await setRelease(join(cwd, 'Pulumi.lab.yaml'), release);
     const [, advised = ''] = /To go back[^]*prox-ops\s+release\s+(\S+\s+--kubernetes\s+\S+)/.exec(bare()) ?? [];
     assert.deepEqual(await active(), newer);
     bare(...advised.split(/\s+/));

@@ -42,7 +42,7 @@ describe('pinned versions', () => {
     );
     for (const [tool, [folder, module]] of Object.entries(GO_MODULES)) {
       const sources = readFileSync(join(REPOSITORY, 'tools', folder, 'go.mod'), 'utf8');
-      const required = new RegExp(`^\\s*${module} (v\\S+)`, 'm').exec(sources)?.[1];
+      const required = new RegExp(`^(?:require)?\\s*${module} (v\\S+)`, 'm').exec(sources)?.[1];
       assert.equal(required, pins().tools[tool], `${tool}: versions.yaml and tools/${folder}/go.mod`);
     }
   });

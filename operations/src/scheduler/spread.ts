@@ -59,7 +59,12 @@ function counted(pod: Pod, constraint: Constraint, node: Node): boolean {
 }
 
 function matching({ labelSelector }: Constraint, namespace: string, scene: Scene): Pod[] {
-  if (!labelSelector || isEmptySelector(labelSelector)) return [];
+  if (!labelSelector || (isEmptySelector(labelSelector) && !countsAllPods(scene))) return [];
   const selected = scene.podsBy(selectedAmong, labelSelector);
   return selected.filter((pod) => pod.metadata.deletionTimestamp === undefined && namespaceOf(pod) === namespace);
+}
+
+/** Whether an empty selector counts every pod, as it does since Kubernetes 1.38. The control planes get a release first. */
+function countsAllPods({ nodes }: Scene): boolean {
+  return nodes.some(({ status }) => Number(status?.nodeInfo?.kubeletVersion.split('.')[1]) >= 38);
 }

@@ -21,14 +21,14 @@ function blocked(volume: object, { from = 'v1.15.0', to = 'v1.16.0', patches = [
     volumes: [{ metadata: { name: 'pv' }, spec: volume }],
   } as unknown as KubernetesState;
   const nodes = [CONTROL_PLANE, WORKER].map((name) => ({ name, from, to }));
-  return nfsClientFindings(config, nodes, cluster).map(({ severity, node }) => `${severity} ${node}`);
+  return nfsClientFindings(config, nodes, cluster).map(({ severity, code, node }) => `${severity} ${code} ${node}`);
 }
 
 describe('an upgrade to the Talos whose NFS client is a module', () => {
   it('is blocked on each node that may get a pod with an NFS volume', () => {
     const shared = { csi: { driver: 'driver.longhorn.io' }, accessModes: ['ReadWriteMany'] };
     for (const volume of [NFS, { nfs: { server: 'nas', path: '/' } }, shared])
-      assert.deepEqual(blocked(volume), [`blocker ${WORKER}`]);
+      assert.deepEqual(blocked(volume), [`blocker kernel-module-missing ${WORKER}`]);
   });
 
   it('passes with the module in either form, or with a volume for which Talos loads it', () => {

@@ -4,6 +4,7 @@ import * as fc from 'fast-check';
 import type { Connection } from '../../../../lab/kubernetes/connection';
 import { whyNot } from '../../../../operations/src/scheduler/fit';
 import { Scene, type SceneObjects } from '../../../../operations/src/scheduler/scene';
+import { pinnedTool } from '../../../../tools/pins';
 import { findBinaries, plan, Stage, until } from '../../../lab/kubernetes/support';
 import {
   NAMESPACES,
@@ -232,7 +233,12 @@ async function createNode(
     lastTransitionTime: now,
   };
   await api.patch(`${NODES}/${name}/status`, 'merge', {
-    status: { capacity: allocatable, allocatable, conditions: [ready] },
+    status: {
+      capacity: allocatable,
+      allocatable,
+      conditions: [ready],
+      nodeInfo: { kubeletVersion: pinnedTool('kubernetes') },
+    },
   });
 }
 

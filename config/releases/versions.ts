@@ -17,7 +17,8 @@ const TALOS: Record<string, { kubernetes: [number, number]; etcd: string }> = {
   '1.13': { kubernetes: [31, 36], etcd: '3.6' },
   '1.14': { kubernetes: [32, 37], etcd: '3.7' },
   '1.15': { kubernetes: [33, 38], etcd: '3.7' },
-  '1.16': { kubernetes: [34, 39], etcd: '3.7' },
+  // Kubernetes 1.39 follows when it exists, because the preflight needs the list of its options.
+  '1.16': { kubernetes: [34, 38], etcd: '3.7' },
 };
 
 /** Like `3.6`. Undefined for an unknown Talos release, which no valid stack file has. */

@@ -46,7 +46,7 @@ describe('the upgrade path', () => {
 
   it('proposes no unknown release', () => {
     assert.deepEqual(words(nextTalos({ talos: 'v1.16.0', kubernetes: 'v1.36.0' })), ['v1.16.x']);
-    assert.deepEqual(words(nextKubernetes({ talos: 'v1.16.0', kubernetes: 'v1.39.0' })), ['v1.39.x']);
+    assert.deepEqual(words(nextKubernetes({ talos: 'v1.16.0', kubernetes: 'v1.38.0' })), ['v1.38.x']);
   });
 
   it('refuses to skip a minor release or the first release of a major one', () => {

@@ -82,11 +82,17 @@ export class Scene {
       .filter((name) => this.proxmox.site.vms.find(this.stack.nodes[name]!.vmId)?.host === host);
   }
 
-  /** The edits that give the nodes of a host another one: the free one, or one that has nodes. */
+  /** The edits that give the nodes of a host another one. As the policies demand, a control plane joins no other if it has a choice. */
   evacuation(host: string): StackEdit[] {
-    const value = this.one(this.stack.hosts.filter((other) => other !== host && this.proxmox.site.hosts.find(other)));
+    const others = this.stack.hosts.filter((other) => other !== host && this.proxmox.site.hosts.find(other));
+    const drawn = this.one(others);
+    const planes = this.stack.names('controlplane');
+    const free = [drawn, ...others].find((other) => planes.every((name) => this.stack.nodes[name]!.host !== other));
     const names = this.stack.names().filter((name) => this.stack.nodes[name]!.host === host);
-    return [...new Set([...names, ...this.nodesOn(host)])].map((name) => ({ key: `nodes.${name}.host`, value }));
+    return [...new Set([...names, ...this.nodesOn(host)])].map((name) => ({
+      key: `nodes.${name}.host`,
+      value: planes.includes(name) ? (free ?? drawn) : drawn,
+    }));
   }
 
   otherHost({ host }: Vm): string {

@@ -238,8 +238,12 @@ function manualHardwareChanges({ config }: ManualChangeSources, sides: Sides): M
     const [{ name: node }, { setting }] = [wanted, difference];
     const tag = tagChange(node, live, difference, differences);
     const ways = waysOf(node, difference);
+    const mac = restoringMac(sides, difference);
+    // The edit alone would leave the node without its address.
+    if (mac && ways.keep)
+      ways.keep = wayToKeep(`reserve ${wanted.address} for the new MAC in DHCP, and ${difference.toKeep}`);
     if (tag) ways.undo = tag.undo;
-    else if (lost.includes(setting)) ways.undo = restoringMac(sides, difference) ?? detach ?? undoing(node, lost, true);
+    else if (lost.includes(setting)) ways.undo = mac ?? detach ?? undoing(node, lost, true);
     return changeBy(actionFor(setting), measured(node, 'hardware', difference), tag?.message, ways);
   });
 }

@@ -6,7 +6,7 @@ import { decideLosses } from '../runtime/findings/loss.js';
 import { valueOf } from '../runtime/read.js';
 import { DEAD_MACHINE } from '../runtime/findings/runbooks.js';
 import { aboutHost, aboutVm, concerns } from '../runtime/findings/subject.js';
-import { person } from '../runtime/findings/ways.js';
+import { inSequence, person } from '../runtime/findings/ways.js';
 import { findNamed } from '../storage/linstor/rules.js';
 import { afterRescues, type RescueFacts } from './rescues.js';
 import type { PreflightRule, RuleResult } from './rule.js';
@@ -149,7 +149,10 @@ function withWayToSatellite(findings: Finding[], { causes, snapshot }: DecisionF
     ({ cause, node = '' }) => CAN_RUN_AGAIN.includes(cause.kind) && findNamed(offline ?? [], node),
   );
   if (!stopped) return findings;
-  const { message, next: way } = stopped;
+  const { message } = stopped;
+  const inTheWay = causes.filter(({ cause, node }) => cause.kind === 'volume unavailable' && node === stopped.node);
+  const cures = inTheWay.map(({ message: why, next: cure }) => ({ ...cure, text: `${why} ${cure.text}` }));
+  const way = cures.length > 0 ? inSequence(...cures, stopped.next) : stopped.next;
   const next = { ...way, text: `${message} ${way.text}\nIf that machine is dead: ${DEAD_MACHINE}` };
   return findings.map((one) =>
     one.code === 'linstor-faulty' && one.cause?.kind === 'satellite offline' ? { ...one, next } : one,

@@ -19,6 +19,14 @@ export const NAMED_ADOPTED: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'local-lvm', data: 'local-lvm', adopted: 'ISO' },
   ],
+  'a migrated VM is restored on a host that lacks its ISO, and LINSTOR waits for it': [
+    [
+      { does: 'in Proxmox', what: 'migrate', seed: 864394612 },
+      { does: 'in Proxmox', what: 'uuid', seed: 571092560 },
+      { does: 'settle', seed: 1367602712 },
+    ],
+    { system: 'ceph', data: 'ceph', adopted: 'ISO' },
+  ],
   'a refresh of adopted VMs without a guest agent': [
     [
       { does: 'in Proxmox', what: 'template-unused-disk', seed: 1969373684 },

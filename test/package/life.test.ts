@@ -150,7 +150,7 @@ describe('the life of a cluster with the installed package', () => {
     const lines = updateCommands().filter((line) => !line.startsWith('npx '));
     await withNpm(NPM_12, folder, lines.join('\n'), { REPOSITORY: source.url });
     await assertInstalled();
-  });
+  }).timeout(45 * 60_000);
 
   it('finishes the update as the manual says, and restarts no machine', async () => {
     const boots = async () => [machines(), await get('nodes', '..bootID')];

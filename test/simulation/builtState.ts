@@ -23,9 +23,9 @@ const built = new Map<string, Entry[]>();
 export function entriesOf(
   world: World,
   file: StackFile,
-  { nodes, oneControlPlane, method, metal, alwaysEvacuate, ownInstallers }: RollRequest,
+  { nodes, oneControlPlane, method, metal, alwaysEvacuate, ownInstallers, newestTalos }: RollRequest,
 ): Entry[] {
-  const key = `${metal?.join()} ${alwaysEvacuate} ${ownInstallers} ${nodes.join()} ${world.keepsDisks} ${oneControlPlane} ${method === 'host'} ${changesSettings(method)}`;
+  const key = `${metal?.join()} ${alwaysEvacuate} ${ownInstallers} ${newestTalos} ${nodes.join()} ${world.keepsDisks} ${oneControlPlane} ${method === 'host'} ${changesSettings(method)}`;
   const entries = built.get(key) ?? frozen(buildEntries(world, file, nodes));
   built.set(key, entries);
   return entries;

@@ -84,7 +84,11 @@ describe('a workload without a Ready pod', () => {
     breakWorkload(site, 'web');
     for (const attempt of [1, 2]) {
       await site.expect(4, site.start());
-      assert.match(site.message, /default\/web has no Ready pod[^]*acceptMissing=default\/web/, `attempt ${attempt}`);
+      assert.match(
+        site.message,
+        /default\/web has no Ready pod[^]*add default\/web to rollout.acceptMissing/,
+        `attempt ${attempt}`,
+      );
     }
     site.file.edit('strategy:', 'acceptMissing: [default/web], strategy:');
     await site.expect(0, site.start());

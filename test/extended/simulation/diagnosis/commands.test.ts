@@ -59,8 +59,8 @@ const REFUSING: Partial<Record<CauseKind, string[]>> = {
   'certificate authority': WITHOUT_PROXMOX,
   'certificate name': WITHOUT_PROXMOX,
   'certificate time': WITHOUT_PROXMOX,
-  // These two give it a new VM.
-  'no quorum': ['roll', 'rollback'],
+  // It gives the node a new VM. The rollback lacks its template, so it is made in place.
+  'no quorum': ['roll'],
   // The one host that is left is not that of OTHER.
   'no third vote': DRAINING,
   'host statistics': [],

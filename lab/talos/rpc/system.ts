@@ -30,7 +30,7 @@ export const systemMethods: Methods = {
 
 function version({ boot }: Guest): object {
   const { version: tag, platform: name = 'nocloud' } = boot!.system;
-  // Before 1.13, maintenance mode has a server of its own, which tells only Omni.
+  // Before 1.13, maintenance mode has a separate server, which answers this only to Omni.
   if (!boot!.configuration && !atLeast(tag, 1, 13)) throw unimplemented('API is not implemented in maintenance mode');
   const info = { tag, sha: '', built: '', go_version: 'go1.26.2', os: 'linux', arch: 'amd64' };
   const features = boot!.configuration ? { features: { rbac: true } } : {};

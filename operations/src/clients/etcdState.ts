@@ -22,7 +22,7 @@ export type EtcdPhase =
 
 export interface EtcdState {
   phase: EtcdPhase;
-  /** Whether the machine is a member, or has been told to become one. Undefined: it does not show that, so it may have data. */
+  /** Whether the machine is a member, or is about to become one. Undefined: it does not show that, so it may have data. */
   hasData: boolean | undefined;
   /** Talos' words, which continue the sentence "etcd is". */
   reported: string;

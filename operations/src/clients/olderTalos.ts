@@ -20,7 +20,7 @@ const KINDS = {
 
 export type MaintenanceKind = keyof typeof KINDS;
 
-/** The status codes of gRPC that callers tell apart, as talosctl prints them. */
+/** The status codes of gRPC that callers distinguish, as talosctl prints them. */
 const CODES: Record<string, string> = { 2: 'Unknown', 4: 'DeadlineExceeded', 5: 'NotFound', 14: 'Unavailable' };
 
 /** @param endpoint HOST:PORT. @returns the specs as `talosctl get -o json` prints them. */

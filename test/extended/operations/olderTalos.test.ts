@@ -25,7 +25,7 @@ describe('the newest talosctl, with a machine of Talos 1.12', () => {
     assert.ok((await talos.maintenanceSpecs(address, 'disks')).some(({ dev_path }) => dev_path === '/dev/sda'));
   });
 
-  it('pulls an image, and tells a missing one from a registry that does not answer', async () => {
+  it('pulls an image, and distinguishes a missing one from a registry that does not answer', async () => {
     const address = site.address(1);
     await site.configure('control-1', 1, 'controlplane');
     await site.eventually('version', '-n', address);

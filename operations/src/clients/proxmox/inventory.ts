@@ -81,7 +81,7 @@ export interface SiteStorage {
 const READ_ONLY = ['esxi', 'iscsi', 'iscsidirect'];
 
 /**
- * Whether a storage may have volumes of a content type. `images` stands for the disks of VMs, which Proxmox VE 9.3 also
+ * Whether a storage may have volumes of a content type. `images` means the disks of VMs, which Proxmox VE 9.3 also
  * allows with the narrower type `vm-vol`. @param allowed its content types, also as Proxmox joins them.
  */
 export function allowsContent(allowed: string | string[], content: string): boolean {

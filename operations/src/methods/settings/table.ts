@@ -1,5 +1,5 @@
-import { parseBytes, valueAt } from '../../runtime/values.js';
 import * as is from './conditions.js';
+import { anotherVolume, growOrMove } from './volumeAdvice.js';
 
 /** When a changed setting takes effect, from the gentlest on, and what a running node therefore needs. */
 export const METHODS = {
@@ -53,13 +53,6 @@ const MASKS = {
   'cluster.controllerManager.extraArgs': 'node-cidr-mask-size node-cidr-mask-size-ipv4 node-cidr-mask-size-ipv6',
 };
 const NAME_SERVERS = { 'machine.network': 'nameservers', ResolverConfig: 'nameservers' };
-
-const anotherVolume = (): string => 'add a volume with another name, and move the data there.';
-
-function growOrMove({ before, after }: is.ChangedValues): string {
-  const [size, nextSize] = [before, after].map((one) => parseBytes(valueAt(one, ['maxSize']) ?? ''));
-  return Number(nextSize) > Number(size) ? 'add grow: true next to its larger maxSize.' : anotherVolume();
-}
 
 /**
  * Every setting of Talos 1.10 to 1.15. A newer one that has an older form is here in that form (talosForm/places.ts). The

@@ -61,7 +61,12 @@ describe("an owner's cluster", () => {
 
     it('removes only a worker, although two control planes were added', async () => {
       for (const n of [4, 5])
-        set(`nodes.c${n}`, { role: 'controlplane', vmId: 100 + n, host: 'odin', address: `127.251.0.${n}` });
+        set(`nodes.c${n}`, {
+          role: 'controlplane',
+          vmId: 100 + n,
+          host: n === 4 ? 'odin' : 'thor',
+          address: `127.251.0.${n}`,
+        });
       set('nodes.w4');
       assert.deepEqual((await ops('roll', '--nodes', 'w4')).begun, ['w4']);
       assert.deepEqual((await ops('roll', '--nodes', 'c4')).begun, ['c4']);
@@ -77,7 +82,12 @@ describe("an owner's cluster", () => {
     for (const flags of [[], ['--max-nodes', '1']])
       it(`exchanges two control planes in turn with ${['roll', ...flags].join(' ')}`, async () => {
         for (const n of [4, 5]) {
-          set(`nodes.c${n}`, { role: 'controlplane', vmId: 100 + n, host: 'odin', address: `127.251.0.${n}` });
+          set(`nodes.c${n}`, {
+            role: 'controlplane',
+            vmId: 100 + n,
+            host: n === 4 ? 'odin' : 'thor',
+            address: `127.251.0.${n}`,
+          });
           set(`nodes.c${n - 3}`);
         }
         const order: string[] = [];

@@ -1,4 +1,4 @@
-// Talos 1.13 with its containerd and etcd. The libraries have the versions of tools/talosctl, so they are compiled once.
+// Talos 1.13 with its containerd and etcd.
 // The replace lines are Talos' own: Go honours only those of the main module.
 module prox-ops.local/lab/real/talos-1.13
 

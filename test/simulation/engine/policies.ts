@@ -3,6 +3,7 @@ import type { PolicyResource, ResourceValidation, ResourceValidationArgs, StackV
 import * as proxies from '@pulumi/policy/proxy';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { setAllConfig } from '@pulumi/pulumi/runtime/config';
+import { mapValues } from 'es-toolkit/object/mapValues';
 import { parse } from 'yaml';
 import type { Process } from '../process';
 import { product } from '../product';
@@ -128,15 +129,16 @@ function withWholeText(inputs: Entry['inputs'], vm: Entry['inputs'] | undefined)
   return { ...inputs, machineConfigurationInput: `machine: ${JSON.stringify(machine)}` };
 }
 
-let configured = '';
+let parsed = { stackFile: '', config: {} };
 
 /** The pack reads the stack file from Pulumi's configuration, and the run from its own environment. */
 function asPackProcess({ stackFile, env }: Analysis, act: () => void): void {
-  if (configured !== stackFile) {
+  if (parsed.stackFile !== stackFile) {
     const { config } = parse(stackFile) as { config: object };
-    setAllConfig(Object.fromEntries(Object.entries(config).map(([key, value]) => [key, JSON.stringify(value)])));
-    configured = stackFile;
+    parsed = { stackFile, config: mapValues(config, (value) => JSON.stringify(value)) };
   }
+  // Other tests of this process set their own configuration.
+  setAllConfig(parsed.config);
   // The pack validates the stack file again for each other context. It reads only these parts.
   const { nodes = {}, releases = {}, overrides, removedHosts = [] } = runContext(env);
   const read = Object.entries(nodes).flatMap(([name, { slot, migrated }]) =>

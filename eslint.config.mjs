@@ -92,6 +92,14 @@ const FLOORS = {
   ],
 };
 
+/** The folder of an optional system has parts on several floors. The first match counts. */
+const SYSTEM_FLOORS = [
+  [/^systems\/\w+\/client\//, 'clients'],
+  [/^systems\/(\w+\/)?steps\b/, 'storageSteps'],
+  [/^systems\/flux\//, 'checks'],
+  [/^systems\//, 'storage'],
+];
+
 const ONLY_OPERATIONS = '^@prox-ops/(driver|lab)';
 
 const ONE_WAY = 'imports run in one direction: CONTRIBUTING.md';
@@ -111,10 +119,10 @@ const floors = {
     const check = ({ source }) => {
       if (!source?.value?.startsWith('.')) return;
       for (const [root, levels] of Object.entries(FLOORS)) {
-        const folderOf = (file) =>
-          relative(join(import.meta.dirname, root), file)
-            .split(sep)[0]
-            .replace(/\.[jt]s$/, '');
+        const folderOf = (file) => {
+          const path = relative(join(import.meta.dirname, root), file).split(sep);
+          return SYSTEM_FLOORS.find(([part]) => part.test(path.join('/')))?.[1] ?? path[0].replace(/\.[jt]s$/, '');
+        };
         const [from, to] = [filename, join(dirname(filename), source.value)].map(folderOf);
         if (from === to || from === '..' || to === '..' || from === 'index' || to.endsWith('.json')) continue;
         const [own, other] = [from, to].map((folder) => levels.findIndex((level) => level.includes(folder)));

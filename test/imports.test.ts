@@ -7,6 +7,14 @@ const GENERATED = /^(\..*|node_modules|dist|build|sdks)$/;
 /** Static imports and re-exports, also of types, and `import()`. */
 const IMPORT = /^(?:import |(?:import|export) [^;'=]*from )'([^']+)';|\bimport\('([^']+)'\)/gm;
 
+/** The folder of an optional system has parts on several floors, as in eslint.config.mjs. The first match counts. */
+const SYSTEM_FLOORS: [RegExp, string][] = [
+  [/\/systems\/\w+\/client\//, 'clients'],
+  [/\/systems\/(\w+\/)?steps\b/, 'storageSteps'],
+  [/\/systems\/flux\//, 'checks'],
+  [/\/systems\//, 'storage'],
+];
+
 function sourcesIn(folder: string): string[] {
   return readdirSync(join(ROOT, folder), { withFileTypes: true }).flatMap((entry) => {
     const path = join(folder, entry.name);
@@ -70,7 +78,10 @@ describe('imports', () => {
     );
     const [table = ''] = section.split('\n\n');
     const listed = [...table.matchAll(/^\| `(\w+)\/`/gm)].map(([, folder]) => folder);
-    const folderOf = (file: string): string | undefined => /^operations\/src\/(\w+)\//.exec(file)?.[1];
+    const folderOf = (file: string): string | undefined => {
+      const folder = /^operations\/src\/(\w+)\//.exec(file)?.[1];
+      return folder === 'systems' ? SYSTEM_FLOORS.find(([part]) => part.test(file))?.[1] : folder;
+    };
     // That file is a part of index.ts, which alone imports it.
     const files = [...imports.keys()].filter((file) => folderOf(file) && !file.endsWith('/storedProviders.ts'));
     assert.deepEqual(new Set(listed), new Set(files.map(folderOf)));

@@ -3,7 +3,7 @@ import { type ClusterState, nodeState } from '@prox-ops/operations/node/status';
 import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
 import { valueOf } from '@prox-ops/operations/runtime/read';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
-import { faults } from '@prox-ops/operations/storage/linstor/rules';
+import { faults } from '@prox-ops/operations/systems/linstor/rules';
 import { planCluster, type NodePlan } from '../../config/plan';
 import { heldNodes } from '../../config/releases/held';
 import { clusterPorts } from '../engine/access/ports';

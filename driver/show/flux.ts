@@ -1,4 +1,4 @@
-import type { FluxObject } from '@prox-ops/operations/checks/flux';
+import type { FluxObject } from '@prox-ops/operations/systems/flux/check';
 import { textTable } from './table';
 
 function isWaiting({ ready, suspended }: FluxObject): boolean {

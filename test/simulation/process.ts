@@ -1,6 +1,6 @@
 import { UpdateMemory } from '@prox-ops/operations/lifecycle/updateMemory';
 import { KubernetesError } from '@prox-ops/operations/clients/kubernetes';
-import { LinstorUnreachable } from '@prox-ops/operations/clients/linstor/client';
+import { LinstorUnreachable } from '@prox-ops/operations/systems/linstor/client/client';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import type { VirtualClock } from './clock';

@@ -6,7 +6,7 @@ import {
 } from '@prox-ops/operations/clients/kubernetes';
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { holds, talosAddress, type Node, type KubeObject } from '@prox-ops/operations/clients/kubernetesObjects';
-import { LinstorClient } from '@prox-ops/operations/clients/linstor/client';
+import { LinstorClient } from '@prox-ops/operations/systems/linstor/client/client';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { linstorTransport, type Session } from '@prox-ops/operations/clients/session';
 import { TalosError } from '@prox-ops/operations/clients/talos';

@@ -2,7 +2,7 @@ import {
   resumeKustomizations,
   suspendKustomizations,
   type KustomizationName,
-} from '@prox-ops/operations/addOns/fluxSuspension';
+} from '@prox-ops/operations/systems/flux/suspension';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';

@@ -1,7 +1,7 @@
 import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
 import type { ClusterSnapshot } from '@prox-ops/operations/preflight/snapshot';
 import { valueOf } from '@prox-ops/operations/runtime/read';
-import { sameName } from '@prox-ops/operations/storage/linstor/rules';
+import { sameName } from '@prox-ops/operations/systems/linstor/rules';
 import { OUTSIDE_KINDS } from '@prox-ops/operations/runtime/findings/causeKinds';
 import { until } from '@prox-ops/operations/runtime/time/waiting';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';

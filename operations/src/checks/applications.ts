@@ -3,7 +3,7 @@ import { namespacedName, type KubeObject } from '../clients/kubernetesObjects.js
 import { listIfAllowed } from '../clients/listIfAllowed.js';
 import { skipped, symptom, verdict, type Check } from '../cluster/check.js';
 import type { Finding } from '../runtime/findings/finding.js';
-import { fluxProblems } from './flux.js';
+import { fluxProblems } from '../systems/flux/check.js';
 
 type Application = KubeObject<
   { syncPolicy?: { automated?: { enabled?: boolean } } },

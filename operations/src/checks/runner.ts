@@ -13,9 +13,9 @@ import {
 import type { Finding } from '../runtime/findings/finding.js';
 import type { Step } from '../step/step.js';
 import { dnsCheck } from './dns.js';
-import { fluxCheck } from './flux.js';
+import { fluxCheck } from '../systems/flux/check.js';
 import { gpuCheck } from './gpu.js';
-import { longhornCheck } from './longhorn.js';
+import { longhornCheck } from '../systems/longhorn/check.js';
 import { networkCheck } from './network.js';
 import { nodesCheck } from '../cluster/nodes.js';
 import { podsCheck } from './pods.js';

@@ -2,14 +2,14 @@ import { namespacedName } from '../clients/kubernetesObjects.js';
 import { isLiving, isServing } from '../clients/podLife.js';
 import { staysOnNode, workloadOf } from '../workloads/objects.js';
 import { subjectOf } from '../workloads/accepted.js';
-import { cephProblems } from './ceph.js';
+import { cephProblems } from '../systems/rook/check.js';
 import { isChecked, skipped, verdict, type Check, type CheckRound, symptom } from '../cluster/check.js';
 import type { Finding } from '../runtime/findings/finding.js';
-import { faults, leftToSync, nodeFaults } from '../storage/linstor/rules.js';
-import { LinstorUnreachable } from '../clients/linstor/client.js';
+import { faults, leftToSync, nodeFaults } from '../systems/linstor/rules.js';
+import { LinstorUnreachable } from '../systems/linstor/client/client.js';
 import { onError } from '../runtime/errors.js';
-import { readView } from '../storage/linstor/placement.js';
-import { missingProtection } from '../storage/linstor/protection.js';
+import { readView } from '../systems/linstor/placement.js';
+import { missingProtection } from '../systems/linstor/protection.js';
 import { counted } from '../runtime/words.js';
 
 /** CSI drivers have no common label, so their pods are found by name. */

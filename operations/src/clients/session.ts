@@ -4,9 +4,9 @@ import { messageOf } from '../runtime/errors.js';
 import { apiServersOf, apiServerUrl, type ApiServers } from './apiServers.js';
 import { identityFrom } from './identity.js';
 import { KubernetesClient, type Kubernetes } from './kubernetes.js';
-import { httpTransport, LinstorClient, type Linstor, type LinstorTransport } from './linstor/client.js';
-import { forwardTransport } from './linstor/forward.js';
-import { readClientCertificate } from './linstor/tls.js';
+import { httpTransport, LinstorClient, type Linstor, type LinstorTransport } from '../systems/linstor/client/client.js';
+import { forwardTransport } from '../systems/linstor/client/forward.js';
+import { readClientCertificate } from '../systems/linstor/client/tls.js';
 import { ProxmoxClient, type Proxmox } from './proxmox/client.js';
 import { TalosCli, type Talos } from './talos.js';
 

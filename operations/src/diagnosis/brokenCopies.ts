@@ -5,7 +5,7 @@ import { tryRead, valueOf } from '../runtime/read.js';
 import { type AcceptanceSettings, isLossAccepted } from '../storage/acceptance.js';
 import { readKeptPlaces, sortLastCopies, unconfirmedPlaces } from '../storage/dataDisk.js';
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
-import { readView } from '../storage/linstor/placement.js';
+import { readView } from '../systems/linstor/placement.js';
 import { type DiagnosisFacts, type NodeFacts, kubernetesNodeOf } from './facts.js';
 import { isRecordedAsSafe } from '../dataDisk/custody.js';
 import type { ClusterView } from '../cluster/view.js';

@@ -5,7 +5,7 @@ import { hasLeader } from '../cluster/etcdView.js';
 import { pressuresOn } from '../cluster/nodes.js';
 import type { NodeDifference } from '../runtime/findings/difference.js';
 import { type UnreadFact, valueOf } from '../runtime/read.js';
-import { leftoverSatellites, replicaCauses, satelliteCauses, silentController } from '../storage/linstor/causes.js';
+import { leftoverSatellites, replicaCauses, satelliteCauses, silentController } from '../systems/linstor/causes.js';
 import { type Diagnosed, diagnosed, type NodeCause } from './cause.js';
 import { type ClusterKind, LAYERS, type NodeKind, type CauseKind } from '../runtime/findings/causeKinds.js';
 import { CLUSTER_ROWS, quotaOf, refusedForTime } from './clusterRows.js';

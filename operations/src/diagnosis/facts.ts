@@ -6,7 +6,7 @@ import type { Finding, FindingWith } from '../runtime/findings/finding.js';
 import { type EtcdView, memberAt } from '../cluster/etcdView.js';
 import type { NodeTarget } from '../runtime/contract/contract.js';
 import { type Read, valueOf } from '../runtime/read.js';
-import type { Satellites } from '../storage/linstor/rules.js';
+import type { Satellites } from '../systems/linstor/rules.js';
 import type { RolloutLease } from '../lease/leaseRecord.js';
 import { isOutside, type UnmetCondition } from './unmetCondition.js';
 import type { VmDisks } from './vmDisks.js';

@@ -12,7 +12,7 @@ import { isBroken } from '../cluster/nodes.js';
 import { isUnreachable } from '../cluster/unreachableNodes.js';
 import { readLeaseRecord } from '../lease/leaseRecord.js';
 import { tryRead, type Read, unknownOf, valueOf } from '../runtime/read.js';
-import { readView } from '../storage/linstor/placement.js';
+import { readView } from '../systems/linstor/placement.js';
 import { type LossSettings, readBrokenCopies } from './brokenCopies.js';
 import {
   type DiagnosisFacts,

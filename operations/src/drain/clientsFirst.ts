@@ -2,7 +2,7 @@ import type { Kubernetes } from '../clients/kubernetes.js';
 import { namespacedName, type VolumeClaim, type Node, type Pod, type Volume } from '../clients/kubernetesObjects.js';
 import { readExposed } from '../clients/services.js';
 import { servedMounts, serverAddresses, type ServedMount } from '../preflight/rules/pods/volumeServers.js';
-import { METADATA_SERVER, MONITOR, OSD } from '../storage/rookCeph/daemons.js';
+import { METADATA_SERVER, MONITOR, OSD } from '../systems/rook/daemons.js';
 import { isDemoted, isPrimary, switchoverHelpers } from '../workloads/cloudNativePg.js';
 import { podId } from '../workloads/replicas.js';
 

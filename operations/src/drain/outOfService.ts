@@ -3,7 +3,7 @@ import type { Node } from '../clients/kubernetesObjects.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step/step.js';
 import { nodePath, readNode } from '../node/cordon.js';
-import { refuseRemoval } from '../storage/linstor/satelliteRemoval.js';
+import { refuseRemoval } from '../systems/linstor/satelliteRemoval.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { fenced } from '../lease/rolloutLease.js';
 import { isDeclaredOff, isUnreachable, OUT_OF_SERVICE } from '../cluster/unreachableNodes.js';

@@ -7,7 +7,7 @@ import { LEASE_NAME } from '../clients/permissions.js';
 import type { Holder } from '../runtime/processes/processes.js';
 import type { HeldSetting } from '../storage/backend.js';
 import type { SeenDisk } from '../storage/dataDisk.js';
-import type { DeletedDisks } from '../storage/longhorn/objects.js';
+import type { DeletedDisks } from '../systems/longhorn/objects.js';
 import type { EarlierNode } from '../workloads/earlierNodes.js';
 import type { ServedByNode } from '../workloads/served.js';
 import { LEASE, migrateLease } from '../migrations/lease.js';

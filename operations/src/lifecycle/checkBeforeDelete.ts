@@ -7,7 +7,7 @@ import { drainNode, readPodsOfNode } from '../drain/drain.js';
 import { waitUntilDispensable } from '../storageSteps/keptStorage.js';
 import { stepKeepsDisk } from '../storageSteps/stepFate.js';
 import { checkKeys, noteShutdown, releaseDataDisk } from '../storageSteps/dataDisks.js';
-import { noteDeletedDisks, noteDisksOfGoneVm } from '../storageSteps/longhornDisks.js';
+import { noteDeletedDisks, noteDisksOfGoneVm } from '../systems/longhorn/steps/disks.js';
 import { endMemberships } from '../vm/memberships.js';
 import { announceNextId } from '../vm/otherId.js';
 import { saveNotes } from '../vm/notes.js';

@@ -1,16 +1,16 @@
-import type { Linstor } from '../clients/linstor/client.js';
+import type { Linstor } from '../systems/linstor/client/client.js';
 import { TalosError } from '../clients/talos.js';
 import type { EtcdMember } from '../clients/talosOutput.js';
 import { holds } from '../clients/kubernetesObjects.js';
 import { assertQuorumWithout, hostsOf, readEtcd } from '../cluster/etcdView.js';
-import { lastCopies } from '../storage/linstor/rules.js';
+import { lastCopies } from '../systems/linstor/rules.js';
 import { PreconditionFailed } from '../runtime/errors.js';
 import type { PollResult } from '../runtime/time/waiting.js';
 import { expectWithin, type Step } from '../step/step.js';
 import { readNode } from '../node/cordon.js';
 import { tryReadEtcd, removeDeadMember } from '../etcd/etcd.js';
-import { callController } from '../storageSteps/linstor/guard.js';
-import { forgetSatellite } from '../storageSteps/linstor/forgetSatellite.js';
+import { callController } from '../systems/linstor/steps/guard.js';
+import { forgetSatellite } from '../systems/linstor/steps/forgetSatellite.js';
 import { forgetKubernetesNode } from './removeNode.js';
 import { named } from '../runtime/words.js';
 

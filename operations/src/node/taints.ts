@@ -2,7 +2,7 @@ import { KubernetesError, type Kubernetes } from '../clients/kubernetes.js';
 import type { Node } from '../clients/kubernetesObjects.js';
 import type { LifecycleInputs } from '../runtime/contract/contract.js';
 import { nodePath } from './cordon.js';
-import { refuseRemoval } from '../storage/linstor/satelliteRemoval.js';
+import { refuseRemoval } from '../systems/linstor/satelliteRemoval.js';
 import { retry } from '../runtime/time/retry.js';
 
 export interface Taint {

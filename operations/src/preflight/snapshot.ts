@@ -1,7 +1,7 @@
 import { apiServerProblems } from '../cluster/apiServers.js';
 import type { Finding } from '../runtime/findings/finding.js';
 import type { EtcdView } from '../cluster/etcdView.js';
-import { readView, type LinstorView } from '../storage/linstor/placement.js';
+import { readView, type LinstorView } from '../systems/linstor/placement.js';
 import type { HealthReport } from '../checks/runner.js';
 import { readLeaseRecord, type RolloutLease } from '../lease/leaseRecord.js';
 import {

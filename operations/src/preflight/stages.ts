@@ -7,7 +7,7 @@ import { valueOf } from '../runtime/read.js';
 import { DEAD_MACHINE } from '../runtime/findings/runbooks.js';
 import { aboutHost, aboutVm, concerns } from '../runtime/findings/subject.js';
 import { inSequence, person } from '../runtime/findings/ways.js';
-import { findNamed } from '../storage/linstor/rules.js';
+import { findNamed } from '../systems/linstor/rules.js';
 import { afterRescues, type RescueFacts } from './rescues.js';
 import type { PreflightRule, RuleResult } from './rule.js';
 import { CLUSTER_RULES } from './rules/rules.js';

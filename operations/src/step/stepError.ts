@@ -2,7 +2,7 @@ import { KubernetesError, KubernetesUnreachable } from '../clients/kubernetes.js
 import { ProxmoxError } from '../clients/proxmox/client.js';
 import { TalosError } from '../clients/talos.js';
 import { messageOf, PreconditionFailed, StepError } from '../runtime/errors.js';
-import { LinstorError } from '../clients/linstor/client.js';
+import { LinstorError } from '../systems/linstor/client/client.js';
 import type { Step } from './step.js';
 import { type NextAction, proxOps, runningCommand } from '../runtime/findings/remedy.js';
 import { ended } from '../runtime/words.js';

@@ -7,7 +7,7 @@ import type { BlockerCode } from '../runtime/findings/findingCodes.js';
 import { person } from '../runtime/findings/ways.js';
 import { sentence } from '../runtime/words.js';
 import type { RemainingWork } from '../runtime/time/waiting.js';
-import type { LinstorView } from './linstor/placement.js';
+import type { LinstorView } from '../systems/linstor/placement.js';
 import type { ClusterObjects, Identity } from '../workloads/objects.js';
 
 /** Where data is on its node: in a directory, on a separate device (a volume group, a whole disk), or not known. */

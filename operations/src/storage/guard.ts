@@ -1,12 +1,12 @@
 import type { LastCopy, Setting, SettingStore, StorageBackend, StorageSource, StorageSystem } from './backend.js';
 import type { ClusterObjects } from '../workloads/objects.js';
 import { hostPaths } from './local/hostPaths.js';
-import { linstor, linstorSettings } from './linstor/linstor.js';
+import { linstor, linstorSettings } from '../systems/linstor/linstor.js';
 import { localVolumes } from './local/localVolumes.js';
-import { longhorn } from './longhorn/longhorn.js';
-import { longhornSettings } from './longhorn/settings.js';
+import { longhorn } from '../systems/longhorn/longhorn.js';
+import { longhornSettings } from '../systems/longhorn/settings.js';
 import { mayastor } from './mayastor.js';
-import { rookCeph } from './rookCeph/rookCeph.js';
+import { rookCeph } from '../systems/rook/rookCeph.js';
 import { unknownDrivers } from './unknownDrivers.js';
 import { readIdlePods } from './local/writers.js';
 

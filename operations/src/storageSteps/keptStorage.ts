@@ -1,6 +1,6 @@
 import { sumBy } from 'es-toolkit/math/sumBy';
 import { sum } from 'es-toolkit/math/sum';
-import { gib } from '../storage/linstor/placement.js';
+import { gib } from '../systems/linstor/placement.js';
 import { listed, PreconditionFailed } from '../runtime/errors.js';
 import type { PollResult } from '../runtime/time/waiting.js';
 import type { Departure, StorageObstacle, Rebuild, StorageSystem } from '../storage/backend.js';

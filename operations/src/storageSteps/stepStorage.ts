@@ -1,7 +1,7 @@
 import type { Step } from '../step/step.js';
 import { refuseBlockers } from '../runtime/findings/finding.js';
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
-import { viewFor } from './linstor/guard.js';
+import { viewFor } from '../systems/linstor/steps/guard.js';
 import { ClusterView } from '../cluster/view.js';
 
 /** All storage, for a step. @param patience seconds for a system's own API to answer; by default, its setting. */

@@ -1,7 +1,7 @@
 import { dnsCheck } from '../checks/dns.js';
-import { fluxCheck } from '../checks/flux.js';
+import { fluxCheck } from '../systems/flux/check.js';
 import { gpuCheck } from '../checks/gpu.js';
-import { longhornCheck } from '../checks/longhorn.js';
+import { longhornCheck } from '../systems/longhorn/check.js';
 import { podsCheck } from '../checks/pods.js';
 import { storageCheck } from '../checks/storage.js';
 import type { Check, CheckRound } from '../cluster/check.js';

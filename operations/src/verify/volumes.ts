@@ -1,6 +1,6 @@
 import { namespacedName, type KubeObject } from '../clients/kubernetesObjects.js';
-import { readView, wantedPlaces, type LinstorView } from '../storage/linstor/placement.js';
-import { diskfulOf, replicaHasData } from '../storage/linstor/rules.js';
+import { readView, wantedPlaces, type LinstorView } from '../systems/linstor/placement.js';
+import { diskfulOf, replicaHasData } from '../systems/linstor/rules.js';
 import { skipped, verdict, type Check, symptom } from '../cluster/check.js';
 import type { Finding } from '../runtime/findings/finding.js';
 import { listed } from '../runtime/errors.js';

@@ -7,7 +7,7 @@ import { readLeaseRecord } from '../lease/leaseRecord.js';
 import { messageOf } from '../runtime/errors.js';
 import { entryOf, STEP } from '../runtime/contract/table.js';
 import { counted } from '../runtime/words.js';
-import { diskfulOn } from '../storage/linstor/rules.js';
+import { diskfulOn } from '../systems/linstor/rules.js';
 
 /** The cluster that a VM may be a node of. */
 export interface AskedCluster {

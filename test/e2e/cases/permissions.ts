@@ -15,7 +15,7 @@ import { staleRecords } from '../../../driver/features/orphans/dnsRecords';
 import type { Lease } from '../../../operations/src/clients/kubernetesObjects';
 import { connect } from '../../../operations/src/clients/session';
 import { type Clock, type LifecycleInputs } from '../../../operations/src/runtime/contract/contract';
-import { followFlux } from '../../../operations/src/checks/flux';
+import { followFlux } from '../../../operations/src/systems/flux/check';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { realClock } from '../../../operations/src/runtime/time/clock';
 import { removeNode } from '../../../operations/src/lifecycle/steps';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
-import { httpTransport, LinstorClient } from '../../../operations/src/clients/linstor/client';
-import { readView, type LinstorView } from '../../../operations/src/storage/linstor/placement';
-import { missingProtection, QUORUM, TIE_BREAKERS } from '../../../operations/src/storage/linstor/protection';
+import { httpTransport, LinstorClient } from '../../../operations/src/systems/linstor/client/client';
+import { readView, type LinstorView } from '../../../operations/src/systems/linstor/placement';
+import { missingProtection, QUORUM, TIE_BREAKERS } from '../../../operations/src/systems/linstor/protection';
 import {
   faults,
   hasFlag,
@@ -10,15 +10,15 @@ import {
   nodeFaults,
   TARGET,
   unsettled,
-} from '../../../operations/src/storage/linstor/rules';
+} from '../../../operations/src/systems/linstor/rules';
 import {
   copyOf,
   isInTransit,
   lastSnapshots,
   OWN_CLUSTER,
   wasCopiedFrom,
-} from '../../../operations/src/storage/linstor/snapshots';
-import { searchForTieBreaker } from '../../../operations/src/storageSteps/linstor/tieBreakers';
+} from '../../../operations/src/systems/linstor/snapshots';
+import { searchForTieBreaker } from '../../../operations/src/systems/linstor/steps/tieBreakers';
 import { Lab } from './support';
 
 /** A controller of your own, without any volume: three satellites that have the same pool, and no operator. */

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
-import { httpTransport, LinstorClient } from '../../../operations/src/clients/linstor/client';
+import { httpTransport, LinstorClient } from '../../../operations/src/systems/linstor/client/client';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { realClock } from '../../../operations/src/runtime/time/clock';
 import { type StepContext } from '../../../operations/src/runtime/contract/contract';
-import { diskfulOf, faults, TARGET, unsettled } from '../../../operations/src/storage/linstor/rules';
+import { diskfulOf, faults, TARGET, unsettled } from '../../../operations/src/systems/linstor/rules';
 import { moveToSecondHost } from '../../operations/support/preflight';
 import { World } from '../../operations/support/world';
 import { Lab } from './support.js';

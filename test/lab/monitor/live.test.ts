@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { V1ObjectMeta, V1Pod } from '@kubernetes/client-node';
 import { KubernetesClient } from '@prox-ops/operations/clients/kubernetes';
 import { realClock } from '@prox-ops/operations/runtime/time/clock';
-import { resumeKustomizations, suspendKustomizations } from '@prox-ops/operations/addOns/fluxSuspension';
+import { resumeKustomizations, suspendKustomizations } from '@prox-ops/operations/systems/flux/suspension';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseKustomizations } from '../../../config/values/kustomizations';
 import type { Connection } from '../../../lab/kubernetes/connection.js';

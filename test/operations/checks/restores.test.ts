@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { applicationsCheck } from '../../../operations/src/checks/applications';
-import { fluxCheck } from '../../../operations/src/checks/flux';
+import { fluxCheck } from '../../../operations/src/systems/flux/check';
 import { awaitRestored } from '../../../operations/src/checks/restores';
 import { runChecks } from '../../../operations/src/checks/runner';
 import { TalosError } from '../../../operations/src/clients/talos';

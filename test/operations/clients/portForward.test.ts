@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { connect, type Socket } from 'node:net';
 import { KubernetesClient } from '../../../operations/src/clients/kubernetes';
-import { LinstorClient } from '../../../operations/src/clients/linstor/client';
-import { forwardTransport } from '../../../operations/src/clients/linstor/forward';
+import { LinstorClient } from '../../../operations/src/systems/linstor/client/client';
+import { forwardTransport } from '../../../operations/src/systems/linstor/client/forward';
 import { VirtualClock } from '../support/virtualClock';
 import { kubeconfigOf, localServer } from './localServer';
 

@@ -5,7 +5,7 @@ import { connect, createServer, type AddressInfo, type Server } from 'node:net';
 import { exchange } from '../../../operations/src/clients/http';
 import type { Kubeconfig } from '../../../operations/src/clients/kubeconfig';
 import { openPort } from '../../../operations/src/clients/portForward';
-import { startTls } from '../../../operations/src/clients/linstor/tls';
+import { startTls } from '../../../operations/src/systems/linstor/client/tls';
 
 describe('a server that accepts the connection and says nothing', () => {
   let server: Server;

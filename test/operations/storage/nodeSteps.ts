@@ -3,7 +3,7 @@ import { join } from '../../../operations/src/lifecycle/steps';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { type LifecycleStep, type NodeTarget } from '../../../operations/src/runtime/contract/contract';
 import type { Finding } from '../../../operations/src/runtime/findings/finding';
-import { readView } from '../../../operations/src/storage/linstor/placement';
+import { readView } from '../../../operations/src/systems/linstor/placement';
 import { expectStepError } from '../support/expectStepError';
 import type { Run, World } from '../support/world';
 import { storageOf } from '../support/view';

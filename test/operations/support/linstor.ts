@@ -1,5 +1,5 @@
-import { LinstorUnreachable, type Linstor } from '../../../operations/src/clients/linstor/client';
-import type { LinstorEntry, LinstorResource } from '../../../operations/src/clients/linstor/types';
+import { LinstorUnreachable, type Linstor } from '../../../operations/src/systems/linstor/client/client';
+import type { LinstorEntry, LinstorResource } from '../../../operations/src/systems/linstor/client/types';
 import { LinstorCluster, POOL, type Reported } from './linstorCluster';
 import { LinstorSnapshots } from './linstorSnapshots';
 import type { Simulated } from './simulated';

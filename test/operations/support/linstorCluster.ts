@@ -9,7 +9,7 @@ import { register } from '../../../lab/linstor/model/satellite.js';
 import { DISKLESS_POOL, keyOf, NODE_POOL } from '../../../lab/linstor/model/state.js';
 import type { LinstorNode, NodeFlag, Props, ReplicaFlag, StoragePool } from '../../../lab/linstor/model/state.js';
 import { completeSync } from '../../../lab/linstor/model/sync.js';
-import type { LinstorResource } from '../../../operations/src/clients/linstor/types';
+import type { LinstorResource } from '../../../operations/src/systems/linstor/client/types';
 import type { LinstorWorld } from '../../simulation/world/linstor';
 
 const KIB_PER_GIB = 2 ** 20;

@@ -1,5 +1,5 @@
-import type { Linstor } from '../../../operations/src/clients/linstor/client';
-import type { LinstorSnapshot } from '../../../operations/src/clients/linstor/types';
+import type { Linstor } from '../../../operations/src/systems/linstor/client/client';
+import type { LinstorSnapshot } from '../../../operations/src/systems/linstor/client/types';
 import type { VirtualClock } from './virtualClock';
 
 /** Snapshots of LINSTOR, and their copies. The lab's model has none, because its pools are thick. */

@@ -1,6 +1,6 @@
 import { parse } from 'yaml';
 import { KubernetesUnreachable, type Kubernetes } from '@prox-ops/operations/clients/kubernetes';
-import { LinstorUnreachable, type Linstor } from '@prox-ops/operations/clients/linstor/client';
+import { LinstorUnreachable, type Linstor } from '@prox-ops/operations/systems/linstor/client/client';
 import { ProxmoxError, type Proxmox } from '@prox-ops/operations/clients/proxmox/client';
 import { TalosError, type Talos } from '@prox-ops/operations/clients/talos';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';

@@ -1,4 +1,4 @@
-import { LinstorUnreachable, type Linstor } from '@prox-ops/operations/clients/linstor/client';
+import { LinstorUnreachable, type Linstor } from '@prox-ops/operations/systems/linstor/client/client';
 import { definitionView, groupView, nodeView, poolView } from '../../../lab/linstor/http/views.js';
 import { resourceView } from '../../../lab/linstor/http/resource-view.js';
 import { modifyDefinition } from '../../../lab/linstor/model/definitions.js';

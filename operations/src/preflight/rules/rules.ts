@@ -3,7 +3,7 @@ import type { Finding } from '../../runtime/findings/finding.js';
 import type { Processes } from '../../runtime/processes/processes.js';
 import { valueOf } from '../../runtime/read.js';
 import { aboutNode, concerns } from '../../runtime/findings/subject.js';
-import { findNamed } from '../../storage/linstor/rules.js';
+import { findNamed } from '../../systems/linstor/rules.js';
 import { getsNewVm, isDrained, leavesService, replacesVm, waitsForCluster } from '../action.js';
 import { creatableFindings } from './proxmox/creatable.js';
 import { majorityFindings, noSnapshotFindings, toleranceFindings } from './etcd/etcd.js';

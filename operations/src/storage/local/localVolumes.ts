@@ -12,7 +12,7 @@ import {
   usesVolume,
 } from '../../workloads/objects.js';
 import { isCheckedElsewhere, isLocal, isOnDevices } from '../parts.js';
-import { keepsCephData } from '../rookCeph/rookCeph.js';
+import { keepsCephData } from '../../systems/rook/rookCeph.js';
 import { possibleWriters } from './writers.js';
 
 interface Located {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { keptDisks, keptDisksText } from '../../../../driver/features/destroy/keptDisks';
-import { cephLostWithVms } from '../../../../operations/src/storage/rookCeph/teardown';
+import { cephLostWithVms } from '../../../../operations/src/systems/rook/teardown';
 import { configuration } from '../../../components/support/recording';
 
 describe('what a destroy does to kept data disks', () => {

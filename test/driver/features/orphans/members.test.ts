@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { EtcdMember, EtcdStatus } from '@prox-ops/operations/clients/talosOutput';
 import type { Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
-import type { LinstorResource } from '@prox-ops/operations/clients/linstor/types';
+import type { LinstorResource } from '@prox-ops/operations/systems/linstor/client/types';
 import type { ClusterEvidence } from '../../../../driver/features/orphans/clusterEvidence';
 import { judgeMembers, type MemberEvidence } from '../../../../driver/features/orphans/judgeMembers';
 import type { Leftover } from '../../../../driver/features/orphans/leftover';

@@ -1,5 +1,5 @@
 import { KubernetesError } from '@prox-ops/operations/clients/kubernetes';
-import { type Linstor, LinstorUnreachable } from '@prox-ops/operations/clients/linstor/client';
+import { type Linstor, LinstorUnreachable } from '@prox-ops/operations/systems/linstor/client/client';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { EtcdStatus } from '@prox-ops/operations/clients/talosOutput';

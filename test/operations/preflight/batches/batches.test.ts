@@ -5,11 +5,11 @@ import { DEFAULT_SETTINGS } from '../../../../operations/src/runtime/contract/se
 import { formBatches, nextBatch } from '../../../../operations/src/preflight/batches/batches';
 import type { NodeChange, PreflightRequest } from '../../../../operations/src/preflight/request';
 import type { ClusterSnapshot as Snapshot, KubernetesState } from '../../../../operations/src/preflight/snapshot';
-import { LinstorSystem } from '../../../../operations/src/storage/linstor/linstor';
-import { isDiskful } from '../../../../operations/src/storage/linstor/rules';
+import { LinstorSystem } from '../../../../operations/src/systems/linstor/linstor';
+import { isDiskful } from '../../../../operations/src/systems/linstor/rules';
 import { diskful } from '../../support/linstor';
 import { POOL } from '../../support/linstorCluster';
-import type { LinstorSnapshot } from '../../../../operations/src/clients/linstor/types';
+import type { LinstorSnapshot } from '../../../../operations/src/systems/linstor/client/types';
 
 const RELEASE = { talos: 'v1.13.0', kubernetes: 'v1.36.3' };
 const KIB_PER_GIB = 1024 * 1024;

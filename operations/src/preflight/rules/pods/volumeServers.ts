@@ -1,5 +1,5 @@
 import type { V1PersistentVolumeSpec } from '@kubernetes/client-node';
-import { daemonsServing } from '../../../storage/rookCeph/daemons.js';
+import { daemonsServing } from '../../../systems/rook/daemons.js';
 import { namespacedName, type Pod, type Volume } from '../../../clients/kubernetesObjects.js';
 import { hasEnded, isServing } from '../../../clients/podLife.js';
 import { findingsAbout, type Finding, type FindingOrList } from '../../../runtime/findings/finding.js';

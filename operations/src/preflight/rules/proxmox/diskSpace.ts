@@ -8,7 +8,7 @@ import {
 } from '../../../clients/proxmox/inventory.js';
 import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
 import { person } from '../../../runtime/findings/ways.js';
-import { gib } from '../../../storage/linstor/placement.js';
+import { gib } from '../../../systems/linstor/placement.js';
 import { isUnbuilt, keepsVm } from '../../action.js';
 import { newDisks } from './newVms.js';
 import type { NodeChange, PreparedTemplate } from '../../request.js';

@@ -4,7 +4,7 @@ import { diskHolderName } from '../../../clients/diskSlots.js';
 import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
 import { named } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
-import { gib } from '../../../storage/linstor/placement.js';
+import { gib } from '../../../systems/linstor/placement.js';
 import { isUnbuilt } from '../../action.js';
 import type { NodeChange } from '../../request.js';
 import { GIB, MIB } from '../../../runtime/sizes.js';

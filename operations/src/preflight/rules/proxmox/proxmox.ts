@@ -8,7 +8,7 @@ import {
   isHostOnline,
   strangerAt,
 } from '../../../clients/proxmox/inventory.js';
-import { gib } from '../../../storage/linstor/placement.js';
+import { gib } from '../../../systems/linstor/placement.js';
 import { LOST_STATE } from '../../../runtime/findings/runbooks.js';
 import { keepsVm } from '../../action.js';
 import { refusedId } from './creatable.js';

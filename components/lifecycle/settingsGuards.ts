@@ -5,7 +5,7 @@ import type { GuardedNode, OneByOne } from '@prox-ops/operations/methods/setting
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import * as pulumi from '@pulumi/pulumi';
 import type { NextMachine } from '@prox-ops/operations/runtime/contract/contract';
-import { withRemedy } from '@prox-ops/operations/runtime/errors';
+import { withRemedy } from '@prox-ops/operations/runtime/findings/refusal';
 import { type HarmfulStep, permissionIn, requirePermission } from '@prox-ops/operations/step/permitted';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { resourceHook, awaitOutput, textIn } from './hooks';

@@ -1,6 +1,6 @@
 import { KubernetesUnreachable } from '@prox-ops/operations/clients/kubernetes';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
-import { StepError } from '@prox-ops/operations/runtime/errors';
+import { StepError } from '@prox-ops/operations/runtime/findings/refusal';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { type ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import { runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';

@@ -1,8 +1,8 @@
 import type { DataDiskOrder } from '@prox-ops/operations/dataDisk/holder';
-import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { Refusal } from '@prox-ops/operations/runtime/findings/refusal';
 import { checkRestoredDisk, giveDiskBack, type RestoredDisk } from '@prox-ops/operations/dataDisk/restoredDisk';
 import { keyOf } from '@prox-ops/operations/clients/diskSlots';
-import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { proxOps, withNext } from '@prox-ops/operations/runtime/findings/remedy';
 import { ended, named } from '@prox-ops/operations/runtime/words';
 import { plannedDrive, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { nextVm } from '../../../config/machines/vmHardware';
@@ -94,8 +94,7 @@ export async function disksOf(
 }
 
 function refuse(error: unknown): never {
-  if (error instanceof PreconditionFailed)
-    throw new Blocked([ended(error.reason), error.next && `Next: ${error.next}`].filter(Boolean).join(' '));
+  if (error instanceof Refusal) throw new Blocked(withNext(ended(error.reason), error.advice, ' '), error.findings);
   if (!(error instanceof Error) || error instanceof TypeError) throw error;
   throw new CommandError(`${ended(error.message)} No data was deleted. Fix this, and run the same command again.`);
 }

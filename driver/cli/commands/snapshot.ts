@@ -1,5 +1,5 @@
 import { saveSnapshot, type SavedSnapshot } from '@prox-ops/operations/etcd/saveSnapshot';
-import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { Refusal } from '@prox-ops/operations/runtime/findings/refusal';
 import { snapshotFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import { existsSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
@@ -28,7 +28,7 @@ export async function snapshotCommand(file: string | undefined, options: CommonO
     keepOutOfGit(path);
     keepMatchesOutOfGit(dirname(path), `${basename(path)}.partial*`);
   }
-  const refuse = failAs([PreconditionFailed], ExitCode.blocked, (why) => `No snapshot was saved: ${why}`);
+  const refuse = failAs([Refusal], ExitCode.blocked, (why) => `No snapshot was saved: ${why}`);
   const saved = await saveSnapshot(await clusterAccess(stack, config), controlPlanes, path).catch(refuse);
   sayResult(options, saved, snapshotText(saved));
 }

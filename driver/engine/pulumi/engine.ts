@@ -5,7 +5,7 @@ import {
   type RunContext,
 } from '@prox-ops/operations/runtime/contract/runContext';
 import { TEARDOWN } from '@prox-ops/operations/runtime/contract/teardown';
-import type { StepError } from '@prox-ops/operations/runtime/errors';
+import type { StepError } from '@prox-ops/operations/runtime/findings/refusal';
 import { runningCommand } from '@prox-ops/operations/runtime/findings/remedy';
 import { splitData } from '@prox-ops/operations/step/stepError';
 import type { EngineEvent, Stack, UpOptions } from '@pulumi/pulumi/automation';

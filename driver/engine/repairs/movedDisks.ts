@@ -4,7 +4,8 @@ import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { type GuestConfig, readConfig } from '@prox-ops/operations/clients/proxmox/reads';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { type Api, type DiskUser, volumeInHolder } from '@prox-ops/operations/dataDisk/holder';
-import { onError, PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { Refusal } from '@prox-ops/operations/runtime/findings/refusal';
 import { mapping, type Mapping, valueAt } from '../../../config/reading/values';
 import { nodeOfResource } from '../../run/urn';
 import { editedOutputs, plain, type StateEntry } from '../state/deployment';
@@ -13,7 +14,7 @@ import { looksLikeOurs } from '@prox-ops/operations/deletion/identity';
 import { NO_VM, readCustody, recordedCustody } from '@prox-ops/operations/dataDisk/custody';
 import { diskFate } from '@prox-ops/operations/dataDisk/fate';
 
-const UNANSWERED = onError([ProxmoxError, PreconditionFailed], () => undefined);
+const UNANSWERED = onError([ProxmoxError, Refusal], () => undefined);
 
 /**
  * Records the name that each data disk has in Proxmox, or gets from its holder. A new VM attaches the disk by the name in the

@@ -8,7 +8,8 @@ import { type DoomedVm, vmText } from '@prox-ops/operations/deletion/doomed';
 import { isPlaceholder, looksLikeOurs } from '@prox-ops/operations/deletion/identity';
 import { deleteVm, deletionRefusal } from '@prox-ops/operations/deletion/refusal';
 import { type ConfirmedDeletions, type Consent, NO_CONSENT } from '@prox-ops/operations/runtime/contract/consent';
-import { onError, PreconditionFailed, withRemedy } from '@prox-ops/operations/runtime/errors';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { Refusal, withRemedy } from '@prox-ops/operations/runtime/findings/refusal';
 import { type Finding, findingsAbout, type WayOut } from '@prox-ops/operations/runtime/findings/finding';
 import { LOST_STATE } from '@prox-ops/operations/runtime/findings/runbooks';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -48,7 +49,7 @@ interface Search {
   neededTemplates?: number[] | undefined;
 }
 
-const asBlocked = onError([PreconditionFailed], (error): never => {
+const asBlocked = onError([Refusal], (error): never => {
   throw new Blocked(withRemedy(error));
 });
 

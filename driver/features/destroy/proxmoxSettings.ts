@@ -1,7 +1,8 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import type { VmMemberships } from '@prox-ops/operations/clients/proxmox/memberships';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { Refusal } from '@prox-ops/operations/runtime/findings/refusal';
+import { withNext } from '@prox-ops/operations/runtime/findings/remedy';
 import { outwaitVmLock } from '@prox-ops/operations/clients/proxmox/locks';
 import { waitUntilReleased } from '@prox-ops/operations/vm/memberships';
 import { membershipNeeds, missingPrivileges, privilegesOn, type TokenAccess } from '../../plan/privileges';
@@ -25,7 +26,7 @@ type Wait = Parameters<typeof waitUntilReleased>[3];
 
 /** A backup that runs would stop the teardown half way. @throws CommandError if a lock stays. */
 export async function waitForLocks(proxmox: Pick<ProxmoxClient, 'vm'>, vmIds: number[], wait: Wait): Promise<void> {
-  const refuse = failAs([ProxmoxError, PreconditionFailed], ExitCode.blocked, (why) => `No VM was deleted. ${why}`);
+  const refuse = failAs([ProxmoxError, Refusal], ExitCode.blocked, (why) => `No VM was deleted. ${why}`);
   for (const vmId of vmIds) await outwaitVmLock(proxmox, vmId, wait).catch(refuse);
 }
 
@@ -39,10 +40,10 @@ export async function removeMemberships(memberships: VmMemberships, vmIds: numbe
     for (const [vmId, entries] of found) await memberships.end(vmId, entries);
     for (const [vmId, entries] of found) await waitUntilReleased(memberships, vmId, entries, wait);
   } catch (error) {
-    if (!(error instanceof ProxmoxError || error instanceof PreconditionFailed)) throw error;
-    const next = error instanceof PreconditionFailed ? ` Next: ${error.next}` : '';
+    if (!(error instanceof ProxmoxError || error instanceof Refusal)) throw error;
+    const message = `Could not remove the VMs from HA and replication: ${error.message}. No VM was deleted.`;
     throw new CommandError(
-      `Could not remove the VMs from HA and replication: ${error.message}. No VM was deleted.${next}`,
+      withNext(message, error instanceof Refusal ? error.advice : undefined, ' '),
       ExitCode.blocked,
     );
   }

@@ -1,7 +1,7 @@
 import type { ProxmoxRow } from '@prox-ops/operations/clients/proxmox/guests';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { refuseSnapshots } from '@prox-ops/operations/dataDisk/handOver';
-import { PreconditionFailed, withRemedy } from '@prox-ops/operations/runtime/errors';
+import { Refusal, withRemedy } from '@prox-ops/operations/runtime/findings/refusal';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
@@ -61,7 +61,7 @@ export async function planTeardown(stack: Stack, config: StackConfig): Promise<T
   refuseForeign(machines);
   for (const { name: node, vmId, host } of machines.filter(({ found, ownsDisks }) => found === 'ours' && ownsDisks))
     await refuseSnapshots(proxmox.writer, { node, vmId, host }, 'which that VM owns').catch((error: unknown) => {
-      throw error instanceof PreconditionFailed ? new Blocked(withRemedy(error)) : error;
+      throw error instanceof Refusal ? new Blocked(withRemedy(error)) : error;
     });
   const unreachableHosts = config.proxmox.hosts
     .map(({ name }) => name)

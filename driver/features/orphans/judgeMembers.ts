@@ -1,6 +1,6 @@
 import { holds, talosAddress, type Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
 import type { EtcdMember } from '@prox-ops/operations/clients/talosOutput';
-import { assertQuorumWithout, hostsOf, type EtcdView } from '@prox-ops/operations/cluster/etcdView';
+import { findingsWithout, hostsOf, type EtcdView } from '@prox-ops/operations/cluster/etcdView';
 import { isDiskful, lastCopies, sameName } from '@prox-ops/operations/systems/linstor/rules';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
@@ -8,7 +8,6 @@ import type { ClusterEvidence } from './clusterEvidence';
 import type { Evidence } from './evidence';
 import type { Leftover, FormerMachine, DeletionTarget, LeftoverVerdict } from './leftover';
 import type { OwnedByStack } from './own';
-import { messageOf } from '../../run/exit';
 
 export interface MemberEvidence {
   proxmox: Evidence;
@@ -93,12 +92,7 @@ function judgeEtcd(evidence: MemberEvidence): Leftover[] {
 }
 
 function quorumBarrier(etcd: EtcdView, member: EtcdMember): string | undefined {
-  try {
-    assertQuorumWithout(etcd, member);
-    return undefined;
-  } catch (error) {
-    return messageOf(error);
-  }
+  return findingsWithout(etcd, member)[0]?.message;
 }
 
 interface Judged {

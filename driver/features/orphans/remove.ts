@@ -1,6 +1,6 @@
 import { ORPHAN_STEP } from '@prox-ops/operations/lease/leaseDecision';
 import { releaseOrphanLease, forgetOrphan } from '@prox-ops/operations/lifecycle/steps';
-import { PreconditionFailed, StepError } from '@prox-ops/operations/runtime/errors';
+import { Refusal, StepError } from '@prox-ops/operations/runtime/findings/refusal';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { clusterAccess, settingsOfSteps } from '../../engine/access/access';
@@ -60,7 +60,7 @@ async function remove(
   if (target.kind === 'vm') {
     const witnesses = { api, owner: ownerIn(state) };
     const template = { kind: 'template', vmId: target.vmId, name: target.name } as const;
-    await requireDeletable(template, witnesses, NO_CONSENT).catch(failAs([PreconditionFailed], ExitCode.outOfService));
+    await requireDeletable(template, witnesses, NO_CONSENT).catch(failAs([Refusal], ExitCode.outOfService));
   }
   // The unreferenced disks of a VM are not deleted, because another guest may use them. If not, the next survey lists them.
   const path =

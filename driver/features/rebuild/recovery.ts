@@ -2,12 +2,12 @@ import { KubernetesError, KubernetesUnreachable } from '@prox-ops/operations/cli
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { endRestoredRollout, type Leftovers } from '@prox-ops/operations/etcd/afterSnapshotRestore';
 import { recoverEtcd } from '@prox-ops/operations/etcd/recoverEtcd';
-import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { Refusal } from '@prox-ops/operations/runtime/findings/refusal';
 import { stepSettings } from '@prox-ops/operations/runtime/contract/settings';
 import { type PollResult, notResponding, until, WaitTimeout } from '@prox-ops/operations/runtime/time/waiting';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { ended } from '@prox-ops/operations/runtime/words';
-import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { proxOps, withNext } from '@prox-ops/operations/runtime/findings/remedy';
 import { planCluster, targetOf } from '../../../config/plan';
 import { type Permissions, preview, update } from '../../engine/pulumi/engine';
 import { NODE_READY_TYPE, type StackState } from '../../engine/state/state';
@@ -78,9 +78,10 @@ async function restoreEtcd({ stack, config, snapshot }: RecoveryOptions, { log, 
     const timeout = Math.max(etcdTimeout, nodeReadyTimeout);
     await recoverEtcd({ ...node, talos, snapshot, timeout, clock, signal, report: log.progress });
   } catch (error) {
-    if (!(error instanceof PreconditionFailed)) throw error;
+    if (!(error instanceof Refusal)) throw error;
+    const message = `${error.message} No empty etcd was bootstrapped.`;
     throw new CommandError(
-      `${error.message} No empty etcd was bootstrapped. ${error.next === undefined ? retry() : `Next: ${error.next}`}`,
+      error.advice === undefined ? `${message} ${retry()}` : withNext(message, error.advice, ' '),
       ExitCode.outOfService,
     );
   }

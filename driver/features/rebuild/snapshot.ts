@@ -1,7 +1,8 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { resolve } from 'node:path';
 import { readSnapshot, type SnapshotContents } from '@prox-ops/operations/etcd/contents';
-import { orUndefined, PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { Refusal } from '@prox-ops/operations/runtime/findings/refusal';
 import semver from 'semver';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
@@ -31,7 +32,7 @@ export interface RebuiltCluster {
 /** Checks a snapshot. @throws CommandError that lists all problems. */
 export async function chooseSnapshot(name: string, cluster: RebuiltCluster): Promise<ChosenSnapshot> {
   const file = resolve(name);
-  const refuse = failAs([PreconditionFailed], ExitCode.blocked, (why) => `${file}: ${ended(why)}`);
+  const refuse = failAs([Refusal], ExitCode.blocked, (why) => `${file}: ${ended(why)}`);
   const contents = await readSnapshot(file).catch(refuse);
   keepOutOfGit(file);
   const problems = [...otherCluster(contents, cluster), ...wrongVersions(contents, cluster.config)];

@@ -131,8 +131,8 @@ function unprotected({ live }: Sides, { user, volume = '', earlier, obstacle }: 
 }
 
 /** Without the advice to run the same command again. */
-function fixIn({ next = '' }: NonNullable<LiveDisk['obstacle']>): string {
-  return capitalized(next.split('\n')[0] ?? '');
+function fixIn({ advice = '' }: NonNullable<LiveDisk['obstacle']>): string {
+  return capitalized(advice.split('\n')[0] ?? '');
 }
 
 function missing(sides: Sides, disk: LiveDisk): ManualChange {

@@ -6,7 +6,7 @@ import { volumeExists } from '@prox-ops/operations/clients/proxmox/volumes';
 import { earlierDisk } from '@prox-ops/operations/dataDisk/earlierDisk';
 import { checkOwnedDisk, handOverProblem } from '@prox-ops/operations/dataDisk/handOver';
 import { type Api, type DiskUser, fileIn, isCsiVolume, volumeOwnerId } from '@prox-ops/operations/dataDisk/holder';
-import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { Refusal } from '@prox-ops/operations/runtime/findings/refusal';
 import { NO_VM, readCustody } from '@prox-ops/operations/dataDisk/custody';
 
 /** What Proxmox shows about a data disk that had a holder when its node joined. */
@@ -27,7 +27,7 @@ export interface LiveDisk {
   /** The VM owns its disk, and this volume is left from a holder that was deleted. */
   withoutHolder?: string;
   /** Why the holder cannot have that volume. */
-  obstacle?: PreconditionFailed | undefined;
+  obstacle?: Refusal | undefined;
 }
 
 /**
@@ -98,7 +98,7 @@ function trueIfHidden(error: unknown): boolean {
   throw error;
 }
 
-function refusalIn(error: unknown): PreconditionFailed {
-  if (error instanceof PreconditionFailed) return error;
+function refusalIn(error: unknown): Refusal {
+  if (error instanceof Refusal) return error;
   throw error;
 }

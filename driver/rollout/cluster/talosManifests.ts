@@ -1,4 +1,4 @@
-import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { Refusal } from '@prox-ops/operations/runtime/findings/refusal';
 import { changeOf, compareManifests, type ManifestComponent } from '@prox-ops/operations/manifests/compare';
 import { objectsOf, updateComponent } from '@prox-ops/operations/manifests/update';
 import { ended } from '@prox-ops/operations/runtime/words';
@@ -74,7 +74,7 @@ export async function updateComponents(options: Options): Promise<string | undef
       report(`updating ${changeOf(component)}`);
       await updateComponent(component, { ...waiting, kubernetes, objects: objectsOf(access.kubeconfig) });
     } catch (error) {
-      const next = (error instanceof PreconditionFailed && error.next) || proxOps('roll');
+      const next = (error instanceof Refusal && error.advice) || proxOps('roll');
       return `No node is left to change, but ${component.name} could not be updated. ${ended(messageOf(error))}\nNext: ${next}`;
     }
   }

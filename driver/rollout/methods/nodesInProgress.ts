@@ -3,7 +3,7 @@ import { returnToService, type Ending, type ChangeMethod } from '@prox-ops/opera
 import { decideRecovery } from '@prox-ops/operations/procedure/recovery';
 import { undoOf } from '@prox-ops/operations/methods/settings/revert';
 import { named } from '@prox-ops/operations/runtime/words';
-import { StepError } from '@prox-ops/operations/runtime/errors';
+import { StepError } from '@prox-ops/operations/runtime/findings/refusal';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { readState } from '../../engine/state/state';
 import type { PlannedNode } from '../../plan/rollPlan';

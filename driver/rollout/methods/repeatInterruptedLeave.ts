@@ -5,7 +5,7 @@ import { STEP } from '@prox-ops/operations/runtime/contract/table';
 import { provideHolders } from '@prox-ops/operations/storageSteps/dataDisks';
 import { refuseAbsentDevices } from '@prox-ops/operations/preflight/rules/proxmox/hostDevices';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
-import { StepError } from '@prox-ops/operations/runtime/errors';
+import { StepError } from '@prox-ops/operations/runtime/findings/refusal';
 import { findNodeVm } from '@prox-ops/operations/deletion/nodeVm';
 import { proxmoxOf } from '../../engine/access/clients';
 import { reconcile } from '../../engine/repairs/reconcile';

@@ -8,7 +8,7 @@ import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage
 import type { ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
 import type { ChangeProgress } from '@prox-ops/operations/procedure/recovery';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
-import { StepError } from '@prox-ops/operations/runtime/errors';
+import { StepError } from '@prox-ops/operations/runtime/findings/refusal';
 import { type Step, type StepInputs, withControlPlanes } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';

@@ -2,7 +2,7 @@ import { isOlderEtcd } from '@prox-ops/operations/cluster/etcdVersions';
 import { readEtcd } from '@prox-ops/operations/cluster/etcdView';
 import { UpgradeRollback } from '@prox-ops/operations/methods/inPlace/inPlace';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract/contract';
-import { PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { Refusal } from '@prox-ops/operations/runtime/findings/refusal';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { RunContext } from '@prox-ops/operations/runtime/contract/runContext';
@@ -46,7 +46,7 @@ export async function noWayBack(
     );
     return blocker?.message;
   } catch (error) {
-    if (!(error instanceof PreconditionFailed)) throw error;
+    if (!(error instanceof Refusal)) throw error;
     // The only control plane is restored from a snapshot of its old etcd. With several, the version may have risen.
     return action === 'roll back' && controlPlanes.length > 1
       ? `The version of etcd is not known. ${error.reason}`

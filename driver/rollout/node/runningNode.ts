@@ -2,7 +2,8 @@ import { TalosError } from '@prox-ops/operations/clients/talos';
 import { isOwnInstaller } from '@prox-ops/operations/node/ownInstaller';
 import { runningRelease } from '@prox-ops/operations/node/runningRelease';
 import type { LifecycleInputs, NodeTarget, ReleaseTarget } from '@prox-ops/operations/runtime/contract/contract';
-import { onError, PreconditionFailed } from '@prox-ops/operations/runtime/errors';
+import { onError } from '@prox-ops/operations/runtime/errors';
+import { Refusal } from '@prox-ops/operations/runtime/findings/refusal';
 import { type StepInputs, withControlPlanes } from '@prox-ops/operations/step/step';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster, targetOf, type NodePlan } from '../../../config/plan';
@@ -39,7 +40,7 @@ export interface RunningNode extends KnownNode {
 /** @throws CommandError for an unknown node, or when the machine does not report its release. */
 export function runningNode(stack: Stack, name: string): Promise<RunningNode> {
   const text = (why: string): string => `${name} cannot be changed in place. ${why}`;
-  return readRunning(stack, name).catch(failAs([PreconditionFailed, TalosError], ExitCode.blocked, text));
+  return readRunning(stack, name).catch(failAs([Refusal, TalosError], ExitCode.blocked, text));
 }
 
 async function readRunning(stack: Stack, name: string): Promise<RunningNode> {
@@ -57,7 +58,7 @@ async function readRunning(stack: Stack, name: string): Promise<RunningNode> {
 export async function runningUnlessDown(stack: Stack, name: string): Promise<RunningNode | undefined> {
   const machine = askedMachine(stack, await stackConfig(stack), await readState(stack), name);
   const read = (): Promise<RunningNode | undefined> =>
-    readRunning(stack, name).catch(onError([PreconditionFailed], () => undefined));
+    readRunning(stack, name).catch(onError([Refusal], () => undefined));
   return unlessDown(machine, 'which release it runs', read).catch(blockIfUnreachable);
 }
 

@@ -15,10 +15,13 @@ import { runChecks, type CheckReport, type HealthReport } from './runner.js';
 import { storageBeforeCheck } from './storage.js';
 import { type Step, waitFor } from '../step/step.js';
 import { recordProgress, type HeldLease } from '../lease/rolloutLease.js';
-import { mismatchText, onError, PreconditionFailed } from '../runtime/errors.js';
+import { mismatchText, onError } from '../runtime/errors.js';
 import { type Finding, findingsAbout } from '../runtime/findings/finding.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { person } from '../runtime/findings/ways.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+
+const refusal = refusalsAbout('health');
 
 const { blocker, warning } = findingsAbout('health');
 
@@ -101,7 +104,7 @@ const LOOK_EVERY = 5_000;
  * Waits until Flux has finished what it is doing. A drain may interrupt that work, and only its result shows whether an
  * object fails without our help.
  * @returns the keys of the objects that have failed. Flux retries these, so they may be at work again at any moment.
- * @throws PreconditionFailed if one stays at work.
+ * @throws Refusal if one stays at work.
  */
 export async function waitForFlux(step: Step, { wasInService, record }: HeldLease): Promise<ReadonlySet<string>> {
   const { settings, ctx } = step;
@@ -126,7 +129,8 @@ export async function waitForFlux(step: Step, { wasInService, record }: HeldLeas
     },
     onTimeout: () => {
       const subjects = working.map(({ acceptedAs }) => acceptedAs);
-      throw new PreconditionFailed({
+      throw refusal('health-check-fails', {
+        object: 'flux',
         message: `Flux has not finished its work within ${settings.healthTimeout} s (rollout.healthTimeout), and a drain could interrupt it. ${sentencesOf(working).join(' ')}`,
         expected: `Flux to finish its work within ${settings.healthTimeout} s (rollout.healthTimeout), because a drain could interrupt it`,
         found: symptomsText(working),

@@ -25,7 +25,7 @@ export function probeInStep(step: Step, options: Omit<ProbeOptions, 'write' | 's
 }
 
 /**
- * Probes the network on request, from this node or a worker in service. @throws PreconditionFailed before its first write if the API
+ * Probes the network on request, from this node or a worker in service. @throws Refusal before its first write if the API
  * is another cluster's.
  */
 export function probeOnRequest(

@@ -1,4 +1,7 @@
-import { PreconditionFailed } from '../runtime/errors.js';
+import { Refusal } from '../runtime/findings/refusal.js';
+import { person } from '../runtime/findings/ways.js';
+import { findingsAbout } from '../runtime/findings/finding.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { type MachineIdentifier, type NodeMachine, otherMachineAt } from './ownMachine.js';
 import { TalosCli, TalosError } from './talos.js';
@@ -28,16 +31,15 @@ type ArgumentsOf<W extends TalosWrite> = Parameters<TalosCli[W]> extends [string
 export type TalosWriter<W extends TalosWrite> = Pick<TalosCli, W> & MachineIdentifier;
 
 /** The node's machine is not at its address. That is no fault of its release or its settings, so no rollback helps. */
-export class NotAtItsAddress extends PreconditionFailed {
+export class NotAtItsAddress extends Refusal {
   /** @param uuid of the machine at that address, if one answers. */
   constructor(
+    node: string,
     message: string,
     readonly uuid?: string,
   ) {
-    super({
-      message,
-      remedy: { fix: `give the node its address back, as this command advises: ${proxOps('status')}` },
-    });
+    const next = person(`give the node its address back, as this command advises: ${proxOps('status')}`);
+    super([findingsAbout('node').blocker('other-address', { ...aboutNode(node), message, next })], {});
   }
 }
 
@@ -73,6 +75,7 @@ export async function proveMachine(talos: MachineIdentifier, node: NodeMachine, 
   });
   if (other === undefined) return void proofsOf(talos).set(address, { uuid, bootId });
   throw new NotAtItsAddress(
+    node.name,
     `Another machine has the address of ${name}, ${address}, and was not changed. Its UUID is ${other || 'not set'} instead of ${uuid}.`,
     other,
   );

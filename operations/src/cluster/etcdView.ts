@@ -1,8 +1,12 @@
 import type { Talos } from '../clients/talos.js';
 import type { EtcdMember, EtcdStatus } from '../clients/talosOutput.js';
 import type { NodeTarget } from '../runtime/contract/contract.js';
-import { messageOf, orUndefined, PreconditionFailed } from '../runtime/errors.js';
+import { messageOf, orUndefined } from '../runtime/errors.js';
 import { counted, ended, named } from '../runtime/words.js';
+import { refusalsAbout, refuseBlockers } from '../runtime/findings/refusal.js';
+import type { Finding } from '../runtime/findings/finding.js';
+
+const refusal = refusalsAbout('etcd');
 
 /** The state of etcd, as its running members report it. */
 export interface EtcdView {
@@ -16,7 +20,7 @@ export interface EtcdView {
 /**
  * Asks these control planes, and then the other members that they list: the addresses that were recorded with a step may be
  * older than the cluster. @param except addresses that must not be asked.
- * @throws PreconditionFailed if none answers, or if their member lists differ.
+ * @throws Refusal if none answers, or if their member lists differ.
  */
 export async function readEtcd(talos: Talos, controlPlanes: string[], except: string[] = []): Promise<EtcdView> {
   const ask = async (address: string): Promise<{ address: string; status: EtcdStatus; members: EtcdMember[] }> => {
@@ -50,7 +54,11 @@ function agreed(lists: EtcdMember[][], troubles: string[]): EtcdMember[] {
   const [first] = lists;
   if (!first) {
     const found = troubles.join('; ') || 'the stack has no control planes';
-    throw new PreconditionFailed({ message: `No control plane lists the members of etcd: ${ended(found)}`, found });
+    throw refusal('unreachable', {
+      object: 'etcd',
+      message: `No control plane lists the members of etcd: ${ended(found)}`,
+      found,
+    });
   }
   const ids = (members: EtcdMember[]): string =>
     members
@@ -59,7 +67,8 @@ function agreed(lists: EtcdMember[][], troubles: string[]): EtcdMember[] {
       .join(', ');
   const other = lists.find((list) => ids(list) !== ids(first));
   if (other)
-    throw new PreconditionFailed({
+    throw refusal('etcd-member-unhealthy', {
+      object: 'etcd',
       message: `The control planes list different etcd members: one has ${ids(first)}, and another ${ids(other)}.`,
     });
   return first;
@@ -79,28 +88,41 @@ export function hasLeader({ leader }: EtcdStatus): boolean {
   return /[1-9a-f]/.test(leader);
 }
 
-/**
- * The etcd member of a node; undefined if it has none.
- * @throws PreconditionFailed if a member has only its name or only its address: it may belong to another machine.
- */
-export function memberOf(
-  view: EtcdView,
-  node: Pick<NodeTarget, 'name' | 'address' | 'etcdAddresses'>,
-): EtcdMember | undefined {
+type MemberAddress = Pick<NodeTarget, 'name' | 'address' | 'etcdAddresses'>;
+
+/** The etcd member of a node; undefined if it has none. @throws Refusal, see `unclearMemberFindings`. */
+export function memberOf(view: EtcdView, node: MemberAddress): EtcdMember | undefined {
+  refuseBlockers(unclearMemberFindings(view, node));
+  return ownMember(view, node);
+}
+
+function ownMember(view: EtcdView, { name, address, etcdAddresses }: MemberAddress): EtcdMember | undefined {
+  // A member that was added and never started has no name yet.
+  return membersAt(view, address, etcdAddresses).find(({ hostname }) => hostname === name || hostname === '');
+}
+
+/** A member that has only the name or only the address of the node may belong to another machine. */
+export function unclearMemberFindings(view: EtcdView, node: MemberAddress): Finding[] {
   const byName = view.members.filter(({ hostname }) => hostname === node.name);
   const placed = membersAt(view, node.address, node.etcdAddresses);
-  // A member that was added and never started has no name yet.
-  const sure = placed.find((member) => member.hostname === node.name || member.hostname === '');
-  if (sure && byName.every((member) => member === sure)) return sure;
-  if (byName.length === 0 && placed.length === 0) return undefined;
+  const sure = ownMember(view, node);
+  if (sure && byName.every((member) => member === sure)) return [];
+  if (byName.length === 0 && placed.length === 0) return [];
   const found = [...new Set([...byName, ...placed])].map(
     (member) => `${member.hostname || 'unnamed'} at ${member.peerUrls.join(',')}`,
   );
-  throw new PreconditionFailed({
-    message: `It is not clear which etcd member is that of ${node.name} at ${node.address}, because etcd lists ${named(found)}.`,
-    expected: `one etcd member with the name ${node.name} and the address ${node.address}`,
-    found: found.join('; '),
-  });
+  return [
+    memberNeeded({
+      message: `It is not clear which etcd member is that of ${node.name} at ${node.address}, because etcd lists ${named(found)}.`,
+      expected: `one etcd member with the name ${node.name} and the address ${node.address}`,
+      found: found.join('; '),
+    }),
+  ];
+}
+
+/** The plan and the step each have their usual way out of it. */
+export function memberNeeded(details: Pick<Finding, 'message' | 'expected' | 'found' | 'next'>): Finding {
+  return { code: 'etcd-member-needed', severity: 'blocker', topic: 'etcd', object: 'etcd', ...details };
 }
 
 /** The member with that address, whatever its name. */
@@ -121,21 +143,23 @@ export function hostsOf(member: EtcdMember): string[] {
   return member.peerUrls.flatMap((url) => orUndefined(() => new URL(url).hostname.replace(/^\[|\]$/g, '')) ?? []);
 }
 
-/** @throws PreconditionFailed unless the other healthy voters have a quorum without this member. */
-export function assertQuorumWithout(view: EtcdView, member: EtcdMember | undefined): void {
+/** A blocker, unless the other healthy voters have a quorum without this member. */
+export function findingsWithout(view: EtcdView, member: EtcdMember | undefined): Finding[] {
   const rest = voters(view).filter(({ id }) => id !== member?.id);
   const healthy = rest.filter((other) => isHealthy(view, other));
   const needed = Math.floor(rest.length / 2) + 1;
-  if (rest.length > 0 && healthy.length >= needed) return;
+  if (rest.length > 0 && healthy.length >= needed) return [];
   const troubles = view.troubles.length > 0 ? ` (${view.troubles.join('; ')})` : '';
-  throw new PreconditionFailed({
-    message:
-      rest.length === 0
-        ? 'etcd would stop without this node, because it has no other voter.'
-        : `etcd would lose its quorum without this node. It needs ${counted(needed, 'healthy voter')} among the others, and has ${healthy.length} of ${rest.length}${troubles}.`,
-    expected: `at least ${needed} healthy etcd voters without this node`,
-    found: `${healthy.length} of ${rest.length} healthy${troubles}`,
-  });
+  return [
+    memberNeeded({
+      message:
+        rest.length === 0
+          ? 'etcd would stop without this node, because it has no other voter.'
+          : `etcd would lose its quorum without this node. It needs ${counted(needed, 'healthy voter')} among the others, and has ${healthy.length} of ${rest.length}${troubles}.`,
+      expected: `at least ${needed} healthy etcd voters without this node`,
+      found: `${healthy.length} of ${rest.length} healthy${troubles}`,
+    }),
+  ];
 }
 
 /** Whether etcd, and with it the Kubernetes API, stops while this member is away. */
@@ -143,10 +167,9 @@ export function isOnlyMember({ members }: EtcdView, member: EtcdMember | undefin
   return members.length === 1 && members[0]?.id === member?.id;
 }
 
-/** A reboot keeps the member's data, so even the only member may be away. @throws PreconditionFailed. */
-export function assertMayReboot(view: EtcdView, member: EtcdMember | undefined): void {
-  if (member && isOnlyMember(view, member) && isHealthy(view, member)) return;
-  assertQuorumWithout(view, member);
+/** A reboot keeps the member's data, so even the only member may be away. */
+export function findingsDuringReboot(view: EtcdView, member: EtcdMember | undefined): Finding[] {
+  return member && isOnlyMember(view, member) && isHealthy(view, member) ? [] : findingsWithout(view, member);
 }
 
 /** Members, apart from `except`, that are not healthy or still learners, each as text. */

@@ -6,7 +6,8 @@ import { type GuestConfig, readConfig } from '../clients/proxmox/reads.js';
 import { ProxmoxError } from '../clients/proxmox/request.js';
 import { storageOfVolume } from '../clients/proxmox/volumes.js';
 import type { CustodyKind, DiskChange, DiskRecord } from '../runtime/contract/diskTerms.js';
-import { onError, PreconditionFailed } from '../runtime/errors.js';
+import { onError } from '../runtime/errors.js';
+import { Refusal } from '../runtime/findings/refusal.js';
 import {
   type Api,
   type DiskUser,
@@ -31,8 +32,7 @@ export type KnownCustody =
   | { is: 'lost'; attached?: undefined; holder: ProxmoxRow; held?: undefined };
 
 type Custody =
-  | KnownCustody
-  | { is: 'unknown'; error: ProxmoxError | PreconditionFailed; holder: ProxmoxRow | undefined; held?: undefined };
+  KnownCustody | { is: 'unknown'; error: ProxmoxError | Refusal; holder: ProxmoxRow | undefined; held?: undefined };
 
 /** What the caller has just read. The rest is read from Proxmox. */
 interface AlreadyRead {
@@ -60,12 +60,12 @@ export async function readCustody(api: Api, disk: DiskUser, read: AlreadyRead = 
     if (!holder) return { is: 'none' };
     return held === undefined ? { is: 'lost', holder } : { is: 'detached', holder, held };
   } catch (error) {
-    if (error instanceof ProxmoxError || error instanceof PreconditionFailed) return { is: 'unknown', error, holder };
+    if (error instanceof ProxmoxError || error instanceof Refusal) return { is: 'unknown', error, holder };
     throw error;
   }
 }
 
-/** The same for a caller that must stop without an answer. @throws ProxmoxError or PreconditionFailed instead of `unknown`. */
+/** The same for a caller that must stop without an answer. @throws ProxmoxError or Refusal instead of `unknown`. */
 export async function requireCustody(api: Api, disk: DiskUser, read?: AlreadyRead): Promise<KnownCustody> {
   const custody = await readCustody(api, disk, read);
   if (custody.is === 'unknown') throw custody.error;

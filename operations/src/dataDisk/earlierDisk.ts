@@ -5,10 +5,12 @@ import { tagsIn } from '../clients/proxmox/options.js';
 import { type GuestConfig, guestPath, readConfig } from '../clients/proxmox/reads.js';
 import { ProxmoxError } from '../clients/proxmox/request.js';
 import { isProvenMissing, readStorageEntries, storageOfVolume, volumeExists } from '../clients/proxmox/volumes.js';
-import { onError, PreconditionFailed } from '../runtime/errors.js';
+import { onError } from '../runtime/errors.js';
 import { LEFT_TO_DO } from '../runtime/findings/leftToDo.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { ended } from '../runtime/words.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutVm } from '../runtime/findings/subject.js';
 import {
   type Api,
   DISK,
@@ -23,6 +25,8 @@ import {
 import { ownerByTag, withOwnershipTag } from '../clients/proxmox/ownershipTag.js';
 import { deleteVm } from '../deletion/refusal.js';
 import { NO_VM, readCustody } from './custody.js';
+
+const refusal = refusalsAbout('storage');
 
 /*
  * After Move Storage, or a restore over the node's VM, that VM owns the data disk, and the holder has an earlier copy or only
@@ -66,13 +70,14 @@ export interface EarlierDisk {
   is: 'there' | 'gone' | 'without storage';
 }
 
-/** What the holder has while the node's VM owns the data disk. Changes nothing. @throws PreconditionFailed. */
+/** What the holder has while the node's VM owns the data disk. Changes nothing. @throws Refusal. */
 export async function earlierDisk(api: Api, user: DiskUser, holder: ProxmoxRow): Promise<EarlierDisk | undefined> {
   const volume = await heldVolume(api, holder);
   const config = await readConfig(api, holder);
   const disks = Object.keys(config).filter((key) => DISK.test(key));
   if (disks.length > 1 || disks.some((key) => key !== 'unused0'))
-    throw new PreconditionFailed({
+    throw refusal('data-disk-holder-changed', {
+      ...aboutVm(holder.vmid),
       message: `VM ${holder.vmid} (${diskHolderName(user)}) cannot take the data disk of ${user.node}, because it has the disks ${disks.join(', ')}.`,
       remedy: { fix: 'turn off its protection in Proxmox, and give them to another VM (Disk Action, Reassign Owner)' },
     });
@@ -80,13 +85,14 @@ export async function earlierDisk(api: Api, user: DiskUser, holder: ProxmoxRow):
   return { volume, is: await readPresence(api, { ...user, host: holder.node }, volume) };
 }
 
-/** @throws PreconditionFailed if Proxmox cannot show whether the volume exists. */
+/** @throws Refusal if Proxmox cannot show whether the volume exists. */
 export async function readPresence(api: Api, { node, host }: DiskUser, volume: string): Promise<EarlierDisk['is']> {
   const storage = storageOfVolume(volume);
   if (!(await readStorageEntries(api)).some((one) => one.storage === storage)) return 'without storage';
   const exists = await provenToExist(api, host, volume).catch((error: unknown) => {
     if (!(error instanceof ProxmoxError)) throw error;
-    throw new PreconditionFailed({
+    throw refusal('vm-storage-unavailable', {
+      object: volume,
       message: `Proxmox cannot show whether ${volume}, a data disk of ${node}, still exists: ${ended(error.message)}`,
       remedy: { fix: `make the storage ${storage} available on ${host}, or remove it (Datacenter, Storage)` },
     });

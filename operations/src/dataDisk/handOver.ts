@@ -1,5 +1,7 @@
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
-import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { messageOf } from '../runtime/errors.js';
+import { refusalsAbout, Refusal } from '../runtime/findings/refusal.js';
+import { aboutNode, aboutVm } from '../runtime/findings/subject.js';
 import {
   ATTACHED,
   attachedVolume,
@@ -33,12 +35,13 @@ import {
 import { storageOfVolume, volumeExists } from '../clients/proxmox/volumes.js';
 import { formerDrive, notesWithOptions } from './driveOptions.js';
 import { earlierDisk, protectHolderAgain, vacateHolder } from './earlierDisk.js';
-import type { WayOut } from '../runtime/findings/finding.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { onHost } from '../runtime/findings/ways.js';
 import { counted, named } from '../runtime/words.js';
 import { type KnownCustody, NO_VM, requireCustody } from './custody.js';
 import { diskFate } from './fate.js';
+
+const refusal = refusalsAbout('storage');
 
 /** Seconds for the guest to write its caches to the disks. Then its power is cut, as for every deleted VM. */
 const SHUTDOWN = 120;
@@ -83,7 +86,7 @@ export async function usesDataDisk(api: Api, user: DiskUser): Promise<boolean> {
   return false;
 }
 
-/** Call for a VM without a data disk whose next VM gets the disk of the holder. @throws PreconditionFailed. */
+/** Call for a VM without a data disk whose next VM gets the disk of the holder. @throws Refusal. */
 export async function refuseUsedDisk(api: Api, user: DiskUser): Promise<void> {
   const rows = await machines(api);
   const { held } = await requireCustody(api, user, { rows, config: NO_VM });
@@ -91,7 +94,7 @@ export async function refuseUsedDisk(api: Api, user: DiskUser): Promise<void> {
 }
 
 /**
- * Changes nothing. @throws PreconditionFailed if the disk would be deleted with the VM, if the next VM would not get it, if
+ * Changes nothing. @throws Refusal if the disk would be deleted with the VM, if the next VM would not get it, if
  * a snapshot of the VM includes it, or if the VM has other disks with data.
  */
 export async function checkHandOver(api: Api, user: DiskUser): Promise<HandOver> {
@@ -130,13 +133,14 @@ async function ownedByVm(
 
 async function ownedByHolder(api: Api, user: DiskUser, { holder, held }: KnownCustody): Promise<HandOver> {
   if (held !== undefined && (await volumeExists(api, user.host, held))) return { holder, volume: held, isOwn: false };
-  throw new PreconditionFailed({
+  throw refusal('data-disk-missing', {
+    ...aboutNode(user.node),
     message: `${user.node} cannot get a new VM, because its data disk ${held} does not exist.`,
     remedy: { fix: `to see how to get it back: ${proxOps('status')}` },
   });
 }
 
-async function whyDiskCannotFollow(api: Api, user: DiskUser, { rows, custody }: Present): Promise<PreconditionFailed> {
+async function whyDiskCannotFollow(api: Api, user: DiskUser, { rows, custody }: Present): Promise<Refusal> {
   const { attached, holder, held } = custody;
   if (holder) {
     const next = held === undefined ? restoreHolder(user, attached, holder) : undefined;
@@ -152,7 +156,8 @@ async function whyDiskCannotFollow(api: Api, user: DiskUser, { rows, custody }: 
 export async function refuseSharedDisk(api: Api, rows: ProxmoxRow[], user: DiskUser, volume: string): Promise<void> {
   const other = await otherUser(api, rows, user, volume);
   if (!other) return;
-  throw new PreconditionFailed({
+  throw refusal('data-disk-not-transferable', {
+    ...aboutNode(user.node),
     message: sharedDiskText(user.node, volume, other.row),
     remedy: { fix: other.detach },
   });
@@ -162,7 +167,7 @@ export async function refuseSharedDisk(api: Api, rows: ProxmoxRow[], user: DiskU
  * What would stop the replacement of a VM that runs now. Changes nothing. The replacement creates the holder of a new disk,
  * and of one that the VM still owns.
  */
-export async function handOverProblem(api: Api, user: DiskUser): Promise<PreconditionFailed | undefined> {
+export async function handOverProblem(api: Api, user: DiskUser): Promise<Refusal | undefined> {
   try {
     for (const disk of eachDisk(user)) {
       const present = await readPresent(api, disk);
@@ -170,7 +175,7 @@ export async function handOverProblem(api: Api, user: DiskUser): Promise<Precond
     }
     return undefined;
   } catch (error) {
-    if (error instanceof PreconditionFailed) return error;
+    if (error instanceof Refusal) return error;
     throw error;
   }
 }
@@ -178,7 +183,7 @@ export async function handOverProblem(api: Api, user: DiskUser): Promise<Precond
 /**
  * Call right before the VM of a node is deleted that keeps its data disk. Shuts the VM down, because data that is only in
  * its memory would be lost, and gives the disk to its holder if the VM still owns it. Safe to repeat.
- * @returns the volumes. @throws PreconditionFailed, see `checkHandOver`.
+ * @returns the volumes. @throws Refusal, see `checkHandOver`.
  */
 export async function handOver(api: Api, user: DiskUser, report: Report = () => undefined): Promise<string> {
   const checked: [DiskUser, HandOver][] = [];
@@ -196,7 +201,7 @@ export type Report = (message: string) => void;
 
 /**
  * How the holder would get a disk that the VM owns, whether or not the VM is replaced. Changes nothing.
- * @returns undefined if the VM does not own it. @throws PreconditionFailed.
+ * @returns undefined if the VM does not own it. @throws Refusal.
  */
 export async function checkOwnedDisk(api: Api, user: DiskUser): Promise<HandOver | undefined> {
   const config = await readConfig(api, user);
@@ -216,7 +221,9 @@ export async function protectDisk(api: Api, user: DiskUser & { slot: number }, r
   if (!way) return;
   // Up to here, the disk of the VM is untouched, so the node can return whatever fails.
   const holder = await provideEmptyHolder(api, user, way, report).catch((error: unknown) => {
-    throw error instanceof PreconditionFailed ? error : new PreconditionFailed({ message: messageOf(error) });
+    throw error instanceof Refusal
+      ? error
+      : refusal('step-failed', { ...aboutNode(user.node), message: messageOf(error) });
   });
   const volume = await giveToHolder(api, user, holder, way.volume);
   const renamed = new URLSearchParams({ [keyOf(user)]: drive.replace(/^[^,]*/, volume) });
@@ -258,7 +265,8 @@ function refuseOtherDisks(config: GuestConfig, user: DiskUser): void {
     `list them in nodes.${node}.hardware.dataDisk. Or move their data away and detach them in Proxmox. ` +
     'Then remove the unused disks there, or give them to another VM (Disk Action, Reassign Owner)';
   const disks = others.map(({ key, volume }) => `${key} (${volume})`);
-  throw new PreconditionFailed({
+  throw refusal('unused-disk', {
+    ...aboutNode(node),
     message: `${node} would lose ${named(disks)}, because its next VM gets only a system disk and the data disks of the stack file.`,
     remedy: { fix },
   });
@@ -278,7 +286,8 @@ function refuseDroppedDisks({ config, rows }: Present, user: DiskUser): void {
   if (dropped.length === 0) return;
   const detach = `qm set ${vmId} --delete ${dropped.join(',')}`;
   const disks = dropped.map((key) => `${key} (${fileIn(config[key])})`);
-  throw new PreconditionFailed({
+  throw refusal('setting-lost', {
+    ...aboutVm(vmId),
     message: `The next VM of ${node} would lack ${named(disks)}, which VM ${vmId} uses and the stack file does not have.`,
     remedy: { fix: `list it in dataDisk again. Or move its data away, and detach it on ${host}: ${detach}` },
   });
@@ -286,7 +295,7 @@ function refuseDroppedDisks({ config, rows }: Present, user: DiskUser): void {
 
 /**
  * Call for a VM whose disks no next VM gets. Storage systems and volumes of the cluster are checked, but nothing there
- * shows the data of a detached disk. @throws PreconditionFailed.
+ * shows the data of a detached disk. @throws Refusal.
  */
 export async function refuseDetachedDisks(api: Api, user: DiskUser): Promise<void> {
   const { vmId } = user;
@@ -297,7 +306,8 @@ export async function refuseDetachedDisks(api: Api, user: DiskUser): Promise<voi
   );
   if (found.length === 0) return;
   const disks = found.map((key) => `${key} (${fileIn(config[key])})`);
-  throw new PreconditionFailed({
+  throw refusal('unused-disk', {
+    ...aboutVm(vmId),
     message: `VM ${vmId} is not deleted while it has ${counted(disks.length, 'detached disk')}, whose data its node may need: ${named(disks)}.`,
     remedy: {
       fix: 'check whether you need its data. Give it to another VM (Disk Action, Reassign Owner), or remove it',
@@ -317,7 +327,8 @@ async function refusePendingDetach(api: Api, user: DiskUser): Promise<void> {
   const { vmId, host } = user;
   const disks = await readPendingDetaches(api, user);
   if (disks.length === 0) return;
-  throw new PreconditionFailed({
+  throw refusal('unused-disk', {
+    ...aboutVm(vmId),
     message: `VM ${vmId} is not deleted while it still uses ${named(disks)}, whose detach waits for a restart of that VM.`,
     remedy: { fix: `restart the VM, which takes its pods down. On ${host}: qm reboot ${vmId}` },
   });
@@ -333,10 +344,10 @@ function slotOf(key: string): number {
  * together with its disks, although another VM uses them. The copy gets no new data, and the original is deleted, unless
  * its storage refuses that while it is in use. So the next step must never delete anything.
  */
-async function withoutHolder(api: Api, user: DiskUser, volume: string, owner: ProxmoxRow): Promise<PreconditionFailed> {
+async function withoutHolder(api: Api, user: DiskUser, volume: string, owner: ProxmoxRow): Promise<Refusal> {
   const { host, vmId } = user;
   const { vmid, node } = owner;
-  const failed = (found: string, next?: string): PreconditionFailed =>
+  const failed = (found: string, next?: string): Refusal =>
     wouldBeLost(
       user,
       volume,
@@ -365,16 +376,6 @@ export async function shutDown(api: Api, user: DiskUser): Promise<void> {
   await api.task(user.host, 'POST', `${guestPath(user)}/status/shutdown?timeout=${SHUTDOWN}&forceStop=1`);
 }
 
-/** A refusal that has commands for the shell of a host. */
-export class HasSnapshots extends PreconditionFailed {
-  constructor(
-    message: string,
-    readonly way: WayOut,
-  ) {
-    super({ message, remedy: { fix: `${way.text.charAt(0).toLowerCase()}${way.text.slice(1)}` } });
-  }
-}
-
 /** Proxmox would leave the disk's part of the snapshot behind, where no VM could delete it any more. */
 export async function refuseSnapshots(
   api: Api,
@@ -384,16 +385,18 @@ export async function refuseSnapshots(
   const names = await readSnapshotNames(api, { host, vmId });
   if (names.length === 0) return;
   const removals = names.map((name) => ['qm', 'delsnapshot', vmId, name]);
-  throw new HasSnapshots(
-    `VM ${vmId} has ${counted(names.length, 'snapshot')} of the data disk of ${node} (${volume}), which no VM could delete afterwards: ${named(names)}.`,
-    onHost('remove each once you no longer need to go back to it', host, ...removals),
-  );
+  const way = onHost('remove each once you no longer need to go back to it', host, ...removals);
+  throw refusal('vm-has-snapshots', {
+    ...aboutVm(vmId),
+    message: `VM ${vmId} has ${counted(names.length, 'snapshot')} of the data disk of ${node} (${volume}), which no VM could delete afterwards: ${named(names)}.`,
+    remedy: { fix: { ...way, text: way.text.replace(/^To/, 'to') } },
+  });
 }
 
 /**
  * Call when a node returns to service. Undoes `handOver` for a VM that was not deleted: attaches the disk if it is missing,
  * and starts the VM. Safe to repeat. @returns whether the VM was off.
- * @throws PreconditionFailed if a running VM has another data disk or none: storage would start with an empty one.
+ * @throws Refusal if a running VM has another data disk or none: storage would start with an empty one.
  */
 export async function reattachAndStart(api: Api, user: DiskUser): Promise<boolean> {
   const isOff = (await readGuestStatus(api, user)) === 'stopped';
@@ -413,7 +416,8 @@ async function attachAgain(api: Api, user: DiskUser & { slot: number }, isOff: b
   // A holder that was deleted is no reason to keep the node out of service. Its data is checked next.
   if (held === undefined && attached !== undefined && !isCsiVolume(attached, vmId)) return;
   if (held === undefined || (attached !== held && (attached !== undefined || !isOff)))
-    throw new PreconditionFailed({
+    throw refusal('data-disk-missing', {
+      ...aboutVm(vmId),
       message: `VM ${vmId} has ${attached ?? 'no disk'} as ${key}, instead of the data disk of ${node} (${held ?? `that of VM ${diskHolderName(user)}`}).`,
       remedy:
         held === undefined
@@ -443,7 +447,7 @@ function wouldBeLost(
   disk: string | undefined,
   why: string,
   fix = 'correct this in Proxmox',
-): PreconditionFailed {
+): Refusal {
   const message = `The data disk of ${node} (${disk ?? 'not attached'}) could be lost with its VM, because ${why}.`;
-  return new PreconditionFailed({ message, remedy: { fix } });
+  return refusal('data-disk-not-transferable', { ...aboutNode(node), message, remedy: { fix } });
 }

@@ -1,13 +1,18 @@
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { assertIdIsAllowed, isIdFree } from '../clients/proxmox/ids.js';
 import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
-import { onError, PreconditionFailed } from '../runtime/errors.js';
+import { onError } from '../runtime/errors.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutVm } from '../runtime/findings/subject.js';
+import { runOn } from '../runtime/findings/ways.js';
 import { diskHolderName, keyOf, SERIAL, serialOf, slotAt, type Slots } from '../clients/diskSlots.js';
 import { type GuestConfig, type GuestPlace, guestPath, readConfig, readVolumes } from '../clients/proxmox/reads.js';
 import { isHostDown, ProxmoxError } from '../clients/proxmox/request.js';
 import { readStorageEntries, storageOfVolume } from '../clients/proxmox/volumes.js';
 import { fileIn, volumeOwnerId } from '../clients/proxmox/drives.js';
 import { withOwnershipTag } from '../clients/proxmox/ownershipTag.js';
+
+const refusal = refusalsAbout('storage');
 
 export { DISK, fileIn, volumeOwnerId } from '../clients/proxmox/drives.js';
 
@@ -131,9 +136,10 @@ export async function withoutProtection(api: Api, holder: ProxmoxRow, request: (
 /** Call before a disk of any other VM is reassigned. Its protection is the owner's, so no run lifts it. */
 export function refuseProtectedSource({ vmId, host }: { vmId: number; host: string }, config: GuestConfig): void {
   if (config.protection !== 1) return;
-  throw new PreconditionFailed({
+  throw refusal('vm-protected', {
+    ...aboutVm(vmId),
     message: `VM ${vmId} is protected, so its data disk cannot be given to the holder.`,
-    remedy: { fix: `on ${host}: qm set ${vmId} --protection 0` },
+    remedy: { fix: runOn(host, 'qm', 'set', vmId, '--protection', 0) },
   });
 }
 
@@ -213,7 +219,7 @@ export async function createHolder(api: Api, order: HolderOrder, disk: FirstDisk
 
 /**
  * An id without a guest and without volumes: Proxmox would delete volumes of a reused id with the holder.
- * @throws PreconditionFailed if the holder is missing, but not its disk: a new one would silently replace it.
+ * @throws Refusal if the holder is missing, but not its disk: a new one would silently replace it.
  */
 async function freeId(api: Api, order: HolderOrder): Promise<number> {
   const { vmId, host, storage, node } = order;
@@ -224,7 +230,8 @@ async function freeId(api: Api, order: HolderOrder): Promise<number> {
     const left = volumes.find(({ vmid }) => vmid === id);
     if (!left) return id;
     if (id === holderId(vmId, order.slot))
-      throw new PreconditionFailed({
+      throw refusal('data-disk-holder-changed', {
+        ...aboutVm(id),
         message: `The disk ${left.volid} may have the data of ${node}, but its VM ${id} (${diskHolderName(order)}) no longer exists. No disk was changed.`,
         remedy: { fix: `${restoreHolder(order, left.volid)}\nOr delete the disk, if you do not need its data` },
       });
@@ -232,14 +239,15 @@ async function freeId(api: Api, order: HolderOrder): Promise<number> {
   throw new Error(`No data disk can be created, because Proxmox has no free VM id above ${FIRST_ID}.`);
 }
 
-/** @throws PreconditionFailed if the holder has a volume of an application instead. */
+/** @throws Refusal if the holder has a volume of an application instead. */
 export async function heldVolume(api: Api, holder: ProxmoxRow): Promise<string | undefined> {
   const config = await readConfig(api, holder);
   const volume = fileIn(config['unused0'] ?? config['scsi0']);
   if (!/vm-\d+-pvc-/.test(volume ?? '')) return volume;
-  throw new PreconditionFailed({
+  throw refusal('data-disk-holder-changed', {
+    ...aboutVm(holder.vmid),
     message: `VM ${holder.vmid} has ${volume}, a volume of Proxmox CSI, instead of a data disk. Do not delete this VM: Proxmox would delete all such volumes with it.`,
-    remedy: { fix: `on ${holder.node}: qm set ${holder.vmid} --delete tags`, next: 'retry' },
+    remedy: { fix: runOn(holder.node, 'qm', 'set', holder.vmid, '--delete', 'tags'), next: 'retry' },
   });
 }
 

@@ -1,8 +1,9 @@
 import { diskHolderName, eachDisk, keyOf, SCRATCH, slotAt } from '../clients/diskSlots.js';
 import { optionParts } from '../clients/proxmox/options.js';
 import { readConfig } from '../clients/proxmox/reads.js';
-import { PreconditionFailed } from '../runtime/errors.js';
-import { proxOps } from '../runtime/findings/remedy.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { commandAfter } from '../runtime/findings/ways.js';
+import { aboutVm } from '../runtime/findings/subject.js';
 import { giveToSpareVm, readPresence, spareVm } from './earlierDisk.js';
 import {
   checkOwnedDisk,
@@ -15,22 +16,24 @@ import {
 } from './handOver.js';
 import { type Api, attachedVolume, type DiskUser, fileIn, isCsiVolume, volumeOwnerId } from './holder.js';
 
+const refusal = refusalsAbout('storage');
+
 /* Proxmox deletes a disk with the VM that owns it. The state may be old or wrong, so these functions ask Proxmox. */
 
 /**
  * Call if the node's next VM has a data disk on the same host, but the state does not give it this one. Changes nothing.
- * @throws PreconditionFailed if the VM owns the disk: the node would start without its data.
+ * @throws Refusal if the VM owns the disk: the node would start without its data.
  */
 export async function refuseOwnedDisk(api: Api, user: DiskUser): Promise<void> {
   const { node, vmId } = user;
   const volume = await attachedVolume(api, user, user);
   if (volumeOwnerId(volume) !== vmId) return;
   const message = `The next VM of ${node} would not get its data disk (${volume}), because VM ${vmId} owns it.`;
-  const remedy = `give the disk to ${diskHolderName(user)} first: ${proxOps(`roll --replace ${node}`)}`;
-  throw (await handOverProblem(api, user)) ?? new PreconditionFailed({ message, remedy });
+  const remedy = commandAfter(`give the disk to ${diskHolderName(user)} first`, 'roll', '--replace', node);
+  throw (await handOverProblem(api, user)) ?? refusal('data-disk-unprotected', { ...aboutVm(vmId), message, remedy });
 }
 
-/** Changes nothing. @throws PreconditionFailed if `saveDataDisks` could not give a disk to its holder. */
+/** Changes nothing. @throws Refusal if `saveDataDisks` could not give a disk to its holder. */
 export async function checkSaving(api: Api, user: DiskUser): Promise<void> {
   for (const disk of await readDataDisks(api, user))
     if (await isAtRisk(api, disk, keyOf(disk))) await checkOwnedDisk(api, disk);
@@ -39,7 +42,7 @@ export async function checkSaving(api: Api, user: DiskUser): Promise<void> {
 /**
  * Call before a VM is deleted whose data disks no next VM takes over in the same step. Shuts the VM down, so that they get the
  * last writes, and gives those that it owns to their holders. Safe to repeat.
- * @throws PreconditionFailed: then the VM must stay.
+ * @throws Refusal: then the VM must stay.
  */
 export async function saveDataDisks(api: Api, user: DiskUser, report: Report): Promise<void> {
   const keys = (await readDataDisks(api, user)).map(keyOf);

@@ -1,6 +1,8 @@
 import { machines, type ProxmoxRow } from '../clients/proxmox/guests.js';
 import { tagsIn } from '../clients/proxmox/options.js';
-import { PreconditionFailed } from '../runtime/errors.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutVm } from '../runtime/findings/subject.js';
+import { runOn } from '../runtime/findings/ways.js';
 import { refuseSharedDisk, refuseSnapshots } from './handOver.js';
 import {
   type Api,
@@ -21,6 +23,8 @@ import { keyOf } from '../clients/diskSlots.js';
 import { guestPath, readConfig, readGuestStatus, readVolumes } from '../clients/proxmox/reads.js';
 import { ownerByTag } from '../clients/proxmox/ownershipTag.js';
 import { NO_VM, requireCustody } from './custody.js';
+
+const refusal = refusalsAbout('storage');
 
 /*
  * Proxmox restores a backup of a node as a VM that owns a copy of the data disk. That copy takes the place and the name of
@@ -67,7 +71,7 @@ export function isRestored(tags: string | undefined): boolean {
   return tagsIn(tags).some((tag) => tag.startsWith(TAG_PREFIX));
 }
 
-/** Changes nothing. @throws PreconditionFailed. */
+/** Changes nothing. @throws Refusal. */
 export async function checkRestoredDisk(api: Api, given: RestoredDisk): Promise<Exchange> {
   const rows = await machines(api);
   const isOnFormerHost = rows.some((row) => row.vmid === given.vmId && row.node === given.before?.host);
@@ -82,7 +86,8 @@ export async function checkRestoredDisk(api: Api, given: RestoredDisk): Promise<
   if (restored === undefined || volumeOwnerId(restored) !== disk.from) {
     const isDone = held !== undefined && tagsIn(holder?.tags).includes(tag);
     if (isDone) return { ...exchange, restored: undefined };
-    throw new PreconditionFailed({
+    throw refusal('data-disk-missing', {
+      ...aboutVm(disk.from),
       message: `VM ${disk.from} has no restored disk as ${keyOf(disk)}${restored === undefined ? '' : `, but ${restored}`}.`,
       remedy: 'use a backup that includes the data disk: one made while that disk had the option Backup',
     });
@@ -91,7 +96,8 @@ export async function checkRestoredDisk(api: Api, given: RestoredDisk): Promise<
   const target = disk.recorded ?? held ?? volumeAfterMove(restored, holder?.vmid ?? holderId(disk.vmId, disk.slot));
   // A volume keeps its storage and its format when it is renamed.
   if (!isAlike(restored, target))
-    throw new PreconditionFailed({
+    throw refusal('data-disk-not-transferable', {
+      ...aboutVm(disk.from),
       message: `${restored} cannot become ${target}, the data disk of ${disk.node}.`,
       remedy: `move ${keyOf(disk)} of VM ${disk.from} to the same storage and format (Disk Action, Move Storage)`,
     });
@@ -101,7 +107,7 @@ export async function checkRestoredDisk(api: Api, given: RestoredDisk): Promise<
   return { ...exchange, restored };
 }
 
-/** @param host that of the holder, because Proxmox exchanges disks only within one host. @throws PreconditionFailed. */
+/** @param host that of the holder, because Proxmox exchanges disks only within one host. @throws Refusal. */
 async function findStoppedVms(
   api: Api,
   rows: ProxmoxRow[],
@@ -112,12 +118,14 @@ async function findStoppedVms(
   const [source, vm] = [from, vmId].map((id) => rows.find(({ vmid }) => vmid === id));
   const restoreAgain = `restore the backup of VM ${vmId} in Proxmox, on ${host}`;
   if (vm && disk.isOwnedByVm)
-    throw new PreconditionFailed({
+    throw refusal('data-disk-unprotected', {
+      ...aboutVm(vmId),
       message: `The data disk of ${node} cannot be exchanged, because its VM still owns it.`,
       remedy: `restore the backup over VM ${vmId} in Proxmox instead`,
     });
   if (source?.node !== host)
-    throw new PreconditionFailed({
+    throw refusal('data-disk-not-transferable', {
+      ...aboutVm(from),
       message: source ? `VM ${from} is on ${source.node}, not on ${host}.` : `VM ${from} does not exist.`,
       remedy: restoreAgain,
     });
@@ -129,7 +137,8 @@ async function requireStoppedVmOfNode(api: Api, row: ProxmoxRow, disk: RestoredD
   const { vmName, cluster } = disk;
   const { name, tags, lock } = await readConfig(api, row);
   if (lock !== undefined)
-    throw new PreconditionFailed({
+    throw refusal('vm-locked', {
+      ...aboutVm(row.vmid),
       message: `VM ${row.vmid} is locked (${lock}).`,
       remedy: 'wait until its task ends',
     });
@@ -137,19 +146,21 @@ async function requireStoppedVmOfNode(api: Api, row: ProxmoxRow, disk: RestoredD
   // The backup of a cluster whose secrets are lost is still the data of its node. The node's own VM must be ours.
   const hasOtherOwner = row.vmid !== disk.from && ownerByTag(tagsIn(tags), disk.owner, row.vmid) === 'other cluster';
   if (name !== vmName || hasOtherClusterName || hasOtherOwner)
-    throw new PreconditionFailed({
+    throw refusal('vm-id-reused', {
+      ...aboutVm(row.vmid),
       message: `VM ${row.vmid} is not ${vmName} of ${cluster}, but ${name} (tags: ${tags ?? 'none'}).`,
       remedy,
     });
   const status = await readGuestStatus(api, row);
   if (status !== 'stopped')
-    throw new PreconditionFailed({
+    throw refusal('machine-still-runs', {
+      ...aboutVm(row.vmid),
       message: `VM ${row.vmid} must be off, but it is ${status}.`,
-      remedy: `on ${row.node}: qm shutdown ${row.vmid}`,
+      remedy: runOn(row.node, 'qm', 'shutdown', row.vmid),
     });
 }
 
-/** Gives the disk to the node. Deletes no data, and is safe to repeat. @returns the volume. @throws PreconditionFailed. */
+/** Gives the disk to the node. Deletes no data, and is safe to repeat. @returns the volume. @throws Refusal. */
 export async function giveDiskBack(api: Api, given: RestoredDisk): Promise<string> {
   const { disk, source, vm, restored, tag, ...found } = await checkRestoredDisk(api, given);
   const holder = found.holder ?? (await createHolder(api, disk, 'none'));
@@ -167,7 +178,8 @@ export async function giveDiskBack(api: Api, given: RestoredDisk): Promise<strin
   const volume = await heldVolume(api, holder);
   // Proxmox chooses its number, which the next run records in the state.
   if (volume === undefined || !isAlike(volume, disk.recorded ?? volume))
-    throw new PreconditionFailed({
+    throw refusal('data-disk-missing', {
+      ...aboutVm(holder.vmid),
       message: `VM ${holder.vmid} should now have ${disk.recorded ?? 'a disk'} as unused0, but has ${volume ?? 'none'}.`,
       remedy: `do not start VM ${disk.vmId}. Look for other volumes of VM ${holder.vmid} on ${holder.node}`,
     });

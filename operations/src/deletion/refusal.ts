@@ -1,11 +1,12 @@
 import { takingNewSecrets } from '../cluster/caCertificates.js';
 import { type Consent, isMore } from '../runtime/contract/consent.js';
-import { PreconditionFailed, type RefusalDetails } from '../runtime/errors.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { ended } from '../runtime/words.js';
 import { checkDeletion, type VmWithConfig, type DeletionVerdict, type Witnesses } from './check.js';
 import { type DoomedVm, vmText } from './doomed.js';
 import { DEAD_HOST } from '../runtime/findings/runbooks.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutVm } from '../runtime/findings/subject.js';
 import { guestPath, readGuestStatus } from '../clients/proxmox/reads.js';
 import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
 
@@ -14,7 +15,7 @@ export function deletionRefusal(
   vm: DoomedVm,
   { whose, holds }: DeletionVerdict,
   consent: Consent,
-): (RefusalDetails & { remedy: string }) | undefined {
+): { message: string; remedy: string } | undefined {
   const kept = (why: string, because: string): string =>
     `${vmText(vm)} is not deleted, because ${why}: ${ended(because)}`;
   const plansAgain = `let prox-ops look at that VM, and ask before it deletes anything: ${proxOps('up')}`;
@@ -43,7 +44,7 @@ export function deletionRefusal(
 
 /**
  * Call right before a VM is deleted. It waits while a task locks the VM, because Proxmox would refuse the deletion.
- * @returns where it is. Undefined if it is gone. @throws PreconditionFailed if it must stay.
+ * @returns where it is. Undefined if it is gone. @throws Refusal if it must stay.
  */
 export async function requireDeletable(
   vm: DoomedVm,
@@ -53,7 +54,7 @@ export async function requireDeletable(
   const check = async (): Promise<VmWithConfig | undefined> => {
     const verdict = await checkDeletion(vm, witnesses, consent.holds === 'data' ? 'owner' : 'all');
     const refusal = deletionRefusal(vm, verdict, consent);
-    if (refusal) throw new PreconditionFailed(refusal);
+    if (refusal) throw refusalsAbout('proxmox')('vm-not-deletable', { ...aboutVm(vm.vmId), ...refusal });
     return verdict.live;
   };
   const live = await check();
@@ -65,7 +66,7 @@ export async function requireDeletable(
 
 /**
  * Deletes a VM that no provider deletes.
- * @returns its host. Undefined if it was gone already. @throws PreconditionFailed if it must stay.
+ * @returns its host. Undefined if it was gone already. @throws Refusal if it must stay.
  */
 export async function deleteVm(
   vm: DoomedVm,

@@ -11,17 +11,19 @@ import {
   ownServers,
   type OwnServer,
 } from '../preflight/rules/pods/bootNeeds.js';
-import { refuseBlockers } from '../runtime/findings/finding.js';
+import { refusalsAbout, refuseBlockers } from '../runtime/findings/refusal.js';
 import { predictDrain } from '../preflight/rules/pods/pods.js';
 import { Scene } from '../scheduler/scene.js';
 import { readKubernetesState } from '../preflight/snapshot.js';
-import { listed, PreconditionFailed } from '../runtime/errors.js';
+import { listed } from '../runtime/errors.js';
 import type { PollResult } from '../runtime/time/waiting.js';
 import { batchOf } from '../step/batch.js';
 import { expectWithin, type Step } from '../step/step.js';
 import type { BootNeed } from '../runtime/contract/contract.js';
 import { ClusterView } from '../cluster/view.js';
 import { tryRead } from '../runtime/read.js';
+
+const refusal = refusalsAbout('reachability');
 
 /** Milliseconds. */
 const LOOK_EVERY = 5_000;
@@ -31,14 +33,17 @@ interface OwnNeed {
   servers: OwnServer[];
 }
 
-/** Before the drain. @throws PreconditionFailed if the node's next boot needs a server that cannot run without it. */
+/** Before the drain. @throws Refusal if the node's next boot needs a server that cannot run without it. */
 export async function refuseUnbootable(step: Step, { view }: { view: ClusterView }): Promise<void> {
   const { settings, node } = step;
   const needs = (await servedByCluster(step, view)).map(({ need }) => need);
   if (needs.length === 0) return;
   const kubernetes = await tryRead(() => readKubernetesState(view, settings));
   if ('trouble' in kubernetes)
-    throw new PreconditionFailed({ message: `The Kubernetes API did not answer (${kubernetes.trouble}).` });
+    throw refusal('unreachable', {
+      object: 'the Kubernetes API',
+      message: `The Kubernetes API did not answer (${kubernetes.trouble}).`,
+    });
   const state = kubernetes.value;
   const [scene, away] = [new Scene(state), awayWith(step)];
   const drains = away.map((name) => predictDrain(name, scene, settings, state.controllers, away));

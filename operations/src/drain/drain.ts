@@ -2,7 +2,7 @@ import { KubernetesError } from '../clients/kubernetes.js';
 import { namespacedName, type Pod, type VolumeAttachment, type VolumeClaim } from '../clients/kubernetesObjects.js';
 import { isServing, hasEnded, isTerminating } from '../clients/podLife.js';
 import { keepProofOfBoot } from '../clients/talosWrites.js';
-import { listed, messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { listed, messageOf } from '../runtime/errors.js';
 import { WaitTimeout, type PollResult } from '../runtime/time/waiting.js';
 import { waitForBootServices } from './bootServices.js';
 import { expectWithin, waitFor, watching, type Step } from '../step/step.js';
@@ -23,7 +23,11 @@ import { podWarningEvents, referenceTo } from '../cluster/timeoutReasons.js';
 import { workloadOf } from '../workloads/objects.js';
 import { emptyDirLosses } from '../preflight/rules/storage/lostEmptyDirs.js';
 import { refuseLosses } from '../runtime/findings/loss.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import { emptyDirsWithData } from '../storage/local/emptyDirs.js';
+
+const refusal = refusalsAbout('pod');
 
 const PODS = '/api/v1/pods';
 const ATTACHMENTS = '/apis/storage.k8s.io/v1/volumeattachments';
@@ -45,7 +49,8 @@ export async function drainNode(step: Step): Promise<void> {
   // Checked before the first eviction: do not start a drain that cannot finish.
   const fix = 'fix these pods or change the setting';
   const message = `${counted(refused.length, 'pod')} must not be evicted: ${ended(listed(refused))}`;
-  if (refused.length > 0) throw new PreconditionFailed({ message, remedy: { fix } });
+  if (refused.length > 0)
+    throw refusal('pod-not-evictable', { ...aboutNode(step.node.name), message, remedy: { fix } });
   step.report(`${counted(evict.length, 'pod')} to evict, ${counted(leave.length, 'stays', 'stay')} on the node`);
   await evictWithRetries(step, await EvictionOrder.of(step, evict));
   await waitUntilDetached(step);
@@ -75,7 +80,8 @@ async function evictWithRetries(step: Step, order: EvictionOrder): Promise<void>
       const failure = storage.isCopying
         ? `Its pods did not leave, and the storage has made no progress for ${storage.stalledFor} s.`
         : `Its pods did not leave within ${counted(drainAttempts, 'attempt')} of ${drainTimeout} s (rollout.drainAttempts, rollout.drainTimeout).`;
-      throw new PreconditionFailed({
+      throw refusal('step-timed-out', {
+        ...aboutNode(step.node.name),
         message: `${failure} ${ended(error.waiting)}`,
         remedy: node && isUnreachable(node) ? stop : (order.wayOut ?? storage.wayOut),
       });
@@ -164,7 +170,8 @@ class Eviction {
       // The pod is gone or was replaced, which the next check sees.
       if (error.status === 404 || error.status === 409) return;
       if (mayPass(error)) return void this.refusals.set(podId(pod), error.explanation);
-      throw new PreconditionFailed({
+      throw refusal('eviction-denied', {
+        object: namespacedName(pod),
         message: `Kubernetes refused to evict ${namespacedName(pod)} (${messageOf(error)}).`,
       });
     }

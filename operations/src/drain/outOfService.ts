@@ -1,6 +1,7 @@
 import type { V1Taint } from '@kubernetes/client-node';
 import type { Node } from '../clients/kubernetesObjects.js';
-import { PreconditionFailed } from '../runtime/errors.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import type { Step } from '../step/step.js';
 import { nodePath, readNode } from '../node/cordon.js';
 import { refuseRemoval } from '../systems/linstor/satelliteRemoval.js';
@@ -9,6 +10,8 @@ import { fenced } from '../lease/rolloutLease.js';
 import { isDeclaredOff, isUnreachable, OUT_OF_SERVICE } from '../cluster/unreachableNodes.js';
 import { isConflict, retryOnConflict } from '../node/taints.js';
 
+const refusal = refusalsAbout('node');
+
 /** Marks the taint as ours, with the run's id. A taint that prox-ops did not set stays. */
 const DECLARED_BY = 'prox-ops.io/out-of-service-by';
 /** Attempts to write a node that others change at the same time. */
@@ -16,7 +19,7 @@ const WRITE_TRIES = 5;
 
 /**
  * Sets the out-of-service taint on a node whose kubelet does not report and whose VM is off. While the VM runs, no pod
- * is deleted by force: the drain waits as for any other node. @throws PreconditionFailed when the VM is not the planned
+ * is deleted by force: the drain waits as for any other node. @throws Refusal when the VM is not the planned
  * one, or when the taint would cost the node its LINSTOR satellite.
  * @param isRepeat then a VM that runs is not reported again.
  */
@@ -65,6 +68,6 @@ async function changeTaints(step: Step, change: (taints: V1Taint[]) => V1Taint[]
   }, WRITE_TRIES).catch((error: unknown) => {
     if (!isConflict(error)) throw error;
     const message = `Its taints could not be changed, because another program changed the node during each of ${WRITE_TRIES} attempts.`;
-    throw new PreconditionFailed({ message, remedy: { next: 'retry' } });
+    throw refusal('step-failed', { ...aboutNode(step.node.name), message, remedy: { next: 'retry' } });
   });
 }

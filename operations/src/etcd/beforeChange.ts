@@ -1,8 +1,11 @@
 import { type EtcdView, isHealthy, readEtcd } from '../cluster/etcdView.js';
 import { handOverApi } from '../node/apiServer.js';
-import { messageOf, onError, PreconditionFailed } from '../runtime/errors.js';
+import { messageOf, onError } from '../runtime/errors.js';
+import { refusalsAbout, Refusal } from '../runtime/findings/refusal.js';
 import type { Step } from '../step/step.js';
 import { takeEtcdSnapshot } from './snapshot.js';
+
+const refusal = refusalsAbout('etcd');
 
 /*
  * An API server or an etcd member with another release or other flags may write what the earlier one cannot read. Then only
@@ -16,7 +19,7 @@ interface Saving {
 
 /**
  * Call before the node's API server or etcd member stops, for whatever reason: saves etcd, and moves the VIP.
- * @param timeout seconds for the other API servers to be ready. @throws PreconditionFailed.
+ * @param timeout seconds for the other API servers to be ready. @throws Refusal.
  */
 export async function saveAndHandOver(
   step: Step,
@@ -27,11 +30,11 @@ export async function saveAndHandOver(
   await handOverApi(step, view, timeout === undefined ? {} : { timeout });
 }
 
-/** For a control plane that serves nothing now: it is new or broken. @throws PreconditionFailed, but not for a recovery. */
+/** For a control plane that serves nothing now: it is new or broken. @throws Refusal, but not for a recovery. */
 export async function saveIfEtcdAnswers(step: Step, saving: Saving = {}): Promise<void> {
   if (step.node.role !== 'controlplane') return;
   const view = await readEtcd(step.session.talos, step.inputs.access.controlPlanes).catch(
-    onError([PreconditionFailed], (error) => reportNone(step, error)),
+    onError([Refusal], (error) => reportNone(step, error)),
   );
   if (view) await save(step, view, saving);
 }
@@ -42,7 +45,11 @@ async function save(step: Step, view: EtcdView, { isRecovery = false }: Saving):
   const others = healthy.filter(({ address }) => address !== step.node.address);
   const [source] = [...others, ...healthy, ...view.live.values()];
   try {
-    if (!source) throw new PreconditionFailed({ message: 'No etcd snapshot can be taken, because no member answers.' });
+    if (!source)
+      throw refusal('etcd-snapshot-failed', {
+        object: 'etcd snapshot',
+        message: 'No etcd snapshot can be taken, because no member answers.',
+      });
     step.report(`snapshot verified: ${await takeEtcdSnapshot(step, source.address)}`);
   } catch (error) {
     if (!isRecovery) throw error;
@@ -51,7 +58,5 @@ async function save(step: Step, view: EtcdView, { isRecovery = false }: Saving):
 }
 
 function reportNone({ report }: Step, error: unknown): undefined {
-  report(
-    `continuing without an etcd snapshot. ${error instanceof PreconditionFailed ? error.reason : messageOf(error)}`,
-  );
+  report(`continuing without an etcd snapshot. ${error instanceof Refusal ? error.reason : messageOf(error)}`);
 }

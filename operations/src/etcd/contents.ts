@@ -1,9 +1,12 @@
 import { readSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { sha256Of, verifySnapshot } from './snapshot.js';
-import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { messageOf } from '../runtime/errors.js';
+import { refusalsAbout, Refusal } from '../runtime/findings/refusal.js';
 import { readBucket, type BoltFile, type Entry } from './bolt.js';
 import { ended } from '../runtime/words.js';
+
+const refusal = refusalsAbout('etcd');
 
 /** What an etcd snapshot reveals about its cluster. Contains no secrets. */
 export interface SnapshotContents {
@@ -43,15 +46,16 @@ const REVISION = 17;
 
 /**
  * Verifies the checksum of a snapshot and reads it. It is read page by page, because it can have 8 GiB.
- * @throws PreconditionFailed if the snapshot is not complete.
+ * @throws Refusal if the snapshot is not complete.
  */
 export async function readSnapshot(file: string): Promise<SnapshotContents> {
   try {
     await verifySnapshot(file);
     return await contentsAt(file);
   } catch (error) {
-    if (error instanceof PreconditionFailed) throw error;
-    throw new PreconditionFailed({
+    if (error instanceof Refusal) throw error;
+    throw refusal('etcd-snapshot-failed', {
+      object: 'etcd snapshot',
       message: `The file cannot be read as an etcd snapshot: ${ended(messageOf(error))}`,
     });
   }

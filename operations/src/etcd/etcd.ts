@@ -4,12 +4,14 @@ import type { EtcdMember } from '../clients/talosOutput.js';
 import { forgetProof, writeTo } from '../clients/talosWrites.js';
 import { type Node } from '../clients/kubernetesObjects.js';
 import { ownMachine, machineOfNode } from '../node/ownMachine.js';
-import { onError, PreconditionFailed } from '../runtime/errors.js';
+import { onError } from '../runtime/errors.js';
+import { refusalsAbout, refuseBlockers, Refusal } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import type { RemainingWork, PollResult, WaitTimeout } from '../runtime/time/waiting.js';
 import { expectWithin, waitFor, type Step } from '../step/step.js';
 import {
-  assertMayReboot,
-  assertQuorumWithout,
+  findingsDuringReboot,
+  findingsWithout,
   isHealthy,
   isOnlyMember,
   memberOf,
@@ -26,6 +28,8 @@ import { fenced } from '../lease/rolloutLease.js';
 import { blame } from '../node/ownFault.js';
 import { ended } from '../runtime/words.js';
 import { serviceStates } from '../cluster/timeoutReasons.js';
+
+const refusal = refusalsAbout('etcd');
 
 /**
  * Removes the node from etcd: takes a snapshot, moves the VIP, checks the quorum, moves the leadership, then waits until
@@ -48,7 +52,7 @@ export async function leaveEtcd(step: Step): Promise<void> {
       'it is the only etcd member, so it stays until the VM is deleted, and is restored on the next VM',
     );
   const view = await afterHandOver(step, before);
-  assertQuorumWithout(view, member);
+  refuseBlockers(findingsWithout(view, member));
   await removeMember(step, view, member);
   await removeGoneMembers(step, view);
   await waitUntilHealthyWithout(step, member);
@@ -61,13 +65,13 @@ export async function etcdCanSpare(step: Step): Promise<void> {
     return step.report('the node is not a control plane, so it has no etcd member', 'routine');
   const before = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
   const member = memberOf(before, step.node);
-  assertMayReboot(before, member);
+  refuseBlockers(findingsDuringReboot(before, member));
   if (!member) {
     step.report('the node has no etcd member');
     return saveIfEtcdAnswers(step, { isRecovery: true });
   }
   const view = await afterHandOver(step, before);
-  assertMayReboot(view, member);
+  refuseBlockers(findingsDuringReboot(view, member));
   if (isOnlyMember(view, member))
     return step.report('it is the only etcd member, so the Kubernetes API does not answer until the machine is back');
   const own = view.live.get(member.id);
@@ -124,7 +128,8 @@ export async function removeDeadMember(step: Step, view: EtcdView, member: EtcdM
       return node && live ? machineOfNode(node, live.address) : [];
     });
   if (via === undefined)
-    throw new PreconditionFailed({
+    throw refusal('etcd-member-unhealthy', {
+      object: 'etcd',
       message: 'The dead etcd member cannot be removed, because no other member is healthy and has a Node.',
     });
   const isOwn = [step.node.name, ''].includes(member.hostname);
@@ -134,7 +139,7 @@ export async function removeDeadMember(step: Step, view: EtcdView, member: EtcdM
   await requestChange(step, writeTo(ownMachine(step, fenced, via), 'etcdRemoveMember', member.id));
 }
 
-/** Waits until the member is no longer listed and all others are healthy. @throws PreconditionFailed with what is not. */
+/** Waits until the member is no longer listed and all others are healthy. @throws Refusal with what is not. */
 export async function waitUntilHealthyWithout(step: Step, member: EtcdMember | undefined): Promise<void> {
   const look = async (): Promise<PollResult<void>> => {
     const view = await tryReadEtcd(step, otherControlPlanes(step.inputs));
@@ -196,7 +201,7 @@ async function awaitVoter(step: Step, pendingRestore: boolean): Promise<Record<s
   };
   const onTimeout = async ({ waiting, seconds }: WaitTimeout): Promise<never> => {
     const message = `Its etcd member was not a healthy voter within ${seconds} s (rollout.etcdTimeout): ${ended(waiting)}`;
-    const failure = new PreconditionFailed({ message });
+    const failure = refusal('etcd-member-unhealthy', { ...aboutNode(step.node.name), message });
     throw pendingRestore && (await areOthersHealthy(step)) ? await blame(step, failure, waiting) : failure;
   };
   return waitFor(step, { timeout: step.settings.etcdTimeout, look, onTimeout });
@@ -239,7 +244,7 @@ export async function tryReadEtcd(
     const { address, etcdAddresses = [] } = step.node;
     return await readEtcd(step.session.talos, addresses, [address, ...etcdAddresses]);
   } catch (error) {
-    if (error instanceof PreconditionFailed) return { waiting: error.found };
+    if (error instanceof Refusal) return { waiting: error.findings[0]?.found ?? error.reason };
     throw error;
   }
 }

@@ -5,16 +5,20 @@ import { join } from 'node:path';
 import { isOnlyMember, memberOf, readEtcd, type EtcdView } from '../cluster/etcdView.js';
 import type { EtcdMember } from '../clients/talosOutput.js';
 import type { Clock, ClusterAccess, NodeTarget, Settings, StepContext } from '../runtime/contract/contract.js';
-import { messageOf, PreconditionFailed, StepError } from '../runtime/errors.js';
+import { messageOf } from '../runtime/errors.js';
+import { refusalsAbout, refuseBlockers, StepError, Refusal, advised } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import { realClock } from '../runtime/time/clock.js';
 import type { Step, StepDeps, StepInputs } from '../step/step.js';
 import { recoverEtcd, type Recovery } from './recoverEtcd.js';
 import { recordProgress } from '../lease/rolloutLease.js';
 import { takeEtcdSnapshot } from './snapshot.js';
 import { changeOf, runnerOf } from '../preflight/ownChange.js';
-import { assertCanSpare } from '../preflight/rules/etcd/etcdSpare.js';
+import { spareFindings } from '../preflight/rules/etcd/etcdSpare.js';
 import { FIX } from '../runtime/findings/remedy.js';
 import { runContext } from '../runtime/contract/runContext.js';
+
+const refusal = refusalsAbout('etcd');
 
 /*
  * The only control plane has the only copy of etcd. The last step before its VM is deleted saves a snapshot, and the first
@@ -38,9 +42,9 @@ export function snapshotForNextVm({ node, access, settings }: Names): string {
   return join(settings.snapshotDirectory, `etcd-${access.clusterName}-${node.name}-for-next-vm.db`);
 }
 
-/** @throws PreconditionFailed, see `assertCanSpare`. */
+/** @throws Refusal, see `spareFindings`. */
 export function assertEtcdCanSpare(step: Step, view: EtcdView, member: EtcdMember | undefined): void {
-  assertCanSpare(view, member, changeOf(step), runnerOf(step));
+  refuseBlockers(spareFindings(view, member, changeOf(step), runnerOf(step)));
 }
 
 /**
@@ -107,27 +111,27 @@ export async function isSavedAndDeleted(
     await talos(access).etcdMembers(node.address);
     return false;
   } catch (error) {
-    throw new StepError(node.name, 'etcd', {
+    const unanswered = refusal('etcd-member-unhealthy', {
+      ...aboutNode(node.name),
       message: `Its VM is not deleted while etcd does not answer (${messageOf(error)}).`,
-      expected: 'an answer from etcd before the VM is deleted',
-      found: messageOf(error),
-      state: `an earlier run saved etcd in ${file}`,
-      next: {
+      remedy: {
         fix: `start VM ${node.vmId} in Proxmox if it is off. Only if the interrupted run created it, and its etcd never ran, delete it there`,
       },
     });
+    throw new StepError(node.name, 'etcd', unanswered, `an earlier run saved etcd in ${file}`);
   }
 }
 
 /** Without this error, the next VM would wait for an etcd that never starts. */
 function withoutSnapshot({ name, vmId }: NodeTarget, file: string): StepError {
-  return new StepError(name, 'etcd', {
+  const lost = refusal('etcd-lost', {
+    ...aboutNode(name),
     message: `VM ${vmId} had the only copy of etcd, and its snapshot ${file} is not on this machine.`,
-    expected: `the snapshot ${file}, because VM ${vmId} had the only copy of etcd`,
-    found: 'no such file',
-    state: 'the cluster has no etcd',
-    next: { fix: 'continue on the machine that began the replacement, or copy your latest etcd snapshot to that path' },
+    remedy: {
+      fix: 'continue on the machine that began the replacement, or copy your latest etcd snapshot to that path',
+    },
   });
+  return new StepError(name, 'etcd', lost, 'the cluster has no etcd');
 }
 
 /** A control plane that does not answer may have a newer etcd than the snapshot. @param built addresses by name. */
@@ -139,13 +143,12 @@ async function refuseUnreachableMembers(
 ): Promise<void> {
   for (const [name, address] of Object.entries(built).filter(([other]) => other !== node.name))
     await talos.machineStatus(address).catch((error: unknown) => {
-      throw new StepError(node.name, 'etcd restore', {
+      const unanswered = refusal('unreachable', {
+        ...aboutNode(name),
         message: `etcd is not restored from ${snapshot}, because ${name} does not answer, and may have newer data (${messageOf(error)}).`,
-        expected: `an answer from ${name}`,
-        found: messageOf(error),
-        state: 'the new machine has no etcd yet',
-        next: { fix: `start ${name}` },
+        remedy: { fix: `start ${name}` },
       });
+      throw new StepError(node.name, 'etcd restore', unanswered, 'the new machine has no etcd yet');
     });
 }
 
@@ -165,10 +168,10 @@ export async function restoreSavedEtcd(
   try {
     await recoverEtcd({ ...node, talos: talos(access), snapshot, timeout, clock, signal, report: log });
   } catch (error) {
-    if (!(error instanceof PreconditionFailed)) throw error;
-    const { message, expected, found } = error;
+    if (!(error instanceof Refusal)) throw error;
+
     const state = `the cluster has no etcd, but its data is in ${snapshot}`;
-    throw new StepError(name, 'etcd restore', { message, expected, found, state, next: { fix: FIX } });
+    throw new StepError(name, 'etcd restore', new Refusal(...advised(error.findings, { fix: FIX })), state);
   }
   await fileSnapshot(inputs, clock);
 }

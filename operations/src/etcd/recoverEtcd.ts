@@ -3,10 +3,13 @@ import { TalosError, type EtcdRecoverer } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import { forgetProof, writeTo } from '../clients/talosWrites.js';
 import type { Clock } from '../runtime/contract/contract.js';
-import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { messageOf } from '../runtime/errors.js';
 import { until, type PollResult } from '../runtime/time/waiting.js';
 import { counted, ended } from '../runtime/words.js';
 import { proxOps } from '../runtime/findings/remedy.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+
+const refusal = refusalsAbout('etcd');
 
 export interface Recovery {
   talos: EtcdRecoverer;
@@ -34,7 +37,7 @@ const HAS_DATA = /AlreadyExists|data directory is not empty/;
 /**
  * Bootstraps etcd from a snapshot, as `talosctl bootstrap --recover-from` does, and waits until its only member
  * answers. Safe to repeat: Talos refuses when etcd already has data.
- * @throws PreconditionFailed.
+ * @throws Refusal.
  */
 export async function recoverEtcd(recovery: Recovery): Promise<void> {
   const { name, address, snapshot, talos, report } = recovery;
@@ -63,7 +66,7 @@ function waitFor(recovery: Recovery, failure: string, look: () => Promise<PollRe
     look,
     onWaiting: (text) => report(`waiting: ${text}`),
     onTimeout: ({ waiting, seconds }) => {
-      throw new PreconditionFailed({ message: `${failure} within ${seconds} s: ${ended(waiting)}` });
+      throw refusal('step-timed-out', { object: 'etcd', message: `${failure} within ${seconds} s: ${ended(waiting)}` });
     },
   });
 }
@@ -74,7 +77,10 @@ function notYet(error: unknown): PollResult<string> {
   if (error instanceof UnexpectedOutput) return { waiting: text };
   if (!(error instanceof TalosError)) throw error;
   if (error.trouble === 'unreachable' || error.trouble === 'foreign' || TOO_EARLY.test(text)) return { waiting: text };
-  throw new PreconditionFailed({ message: `The machine refused the snapshot: ${ended(text)}` });
+  throw refusal('etcd-snapshot-failed', {
+    object: 'etcd snapshot',
+    message: `The machine refused the snapshot: ${ended(text)}`,
+  });
 }
 
 async function running(recovery: Recovery, hasFailedBefore: boolean): Promise<PollResult<string>> {
@@ -100,7 +106,8 @@ async function recovering(recovery: Recovery, hasFailedBefore: boolean): Promise
   // Before Talos 1.15, every bootstrap takes the service through `Failed` for a moment.
   if (state.phase === 'failed') state = await clock.delay(LOOK_EVERY, signal).then(() => stateOf(recovery));
   if (state.phase !== 'failed' || hasFailedBefore) return { waiting: `etcd is ${state.reported}` };
-  throw new PreconditionFailed({
+  throw refusal('etcd-snapshot-failed', {
+    object: 'etcd snapshot',
     message: `etcd cannot start from the snapshot on ${name} (${state.reported}).`,
     remedy: `run ${proxOps('destroy')}\nThen run ${proxOps('rebuild')} with another snapshot`,
   });

@@ -7,8 +7,10 @@ import { connect, type Session } from '../clients/session.js';
 import type { EtcdMember } from '../clients/talosOutput.js';
 import type { ClusterAccess, NodeTarget } from '../runtime/contract/contract.js';
 import { realClock } from '../runtime/time/clock.js';
-import { PreconditionFailed } from '../runtime/errors.js';
 import { ended } from '../runtime/words.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+
+const refusal = refusalsAbout('etcd');
 
 export interface SavedSnapshot {
   path: string;
@@ -26,7 +28,7 @@ export type SnapshotSource = Pick<NodeTarget, 'name' | 'address' | 'etcdAddresse
 /**
  * Saves an etcd snapshot. Changes nothing in the cluster. The file has mode 0600 and is kept only if its checksum
  * matches.
- * @throws PreconditionFailed unless the etcd members are exactly the control planes, all healthy.
+ * @throws Refusal unless the etcd members are exactly the control planes, all healthy.
  */
 export async function saveSnapshot(
   access: ClusterAccess,
@@ -35,13 +37,20 @@ export async function saveSnapshot(
   open: (access: ClusterAccess) => Promise<Pick<Session, 'talos'>> = (of) => connect(of, realClock),
 ): Promise<SavedSnapshot> {
   if (existsSync(path))
-    throw new PreconditionFailed({ message: `The file ${path} exists already, and is not overwritten.` });
+    throw refusal('etcd-snapshot-failed', {
+      object: 'etcd snapshot',
+      message: `The file ${path} exists already, and is not overwritten.`,
+    });
   const { talos } = await open(access);
   const addresses = controlPlanes.map(({ address }) => address);
   const before = await readEtcd(talos, addresses);
   assertMembers(before, controlPlanes);
   const source = controlPlanes.find((candidate) => !isLeader(before, candidate)) ?? controlPlanes[0];
-  if (!source) throw new PreconditionFailed({ message: 'The stack has no control plane to take a snapshot from.' });
+  if (!source)
+    throw refusal('etcd-snapshot-failed', {
+      object: 'etcd snapshot',
+      message: 'The stack has no control plane to take a snapshot from.',
+    });
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   await writeSnapshot(talos, source.address, path);
   const after = await readEtcd(talos, addresses);
@@ -56,7 +65,7 @@ function isLeader(view: EtcdView, node: SnapshotSource): boolean {
   return member !== undefined && view.live.get(member.id)?.status.leader === member.id;
 }
 
-/** @throws PreconditionFailed unless the members are exactly the control planes, each a healthy voter. */
+/** @throws Refusal unless the members are exactly the control planes, each a healthy voter. */
 function assertMembers(view: EtcdView, controlPlanes: SnapshotSource[]): void {
   const missing = controlPlanes
     .filter((node) => memberOf(view, node) === undefined)
@@ -67,5 +76,8 @@ function assertMembers(view: EtcdView, controlPlanes: SnapshotSource[]): void {
     .map(({ id, hostname }) => `the member ${hostname} (${id}) is not a control plane of the stack`);
   const wrong = [...missing, ...strange, ...unhealthyMembers(view)];
   if (wrong.length > 0)
-    throw new PreconditionFailed({ message: `etcd is not healthy: ${ended([...wrong, ...view.troubles].join('; '))}` });
+    throw refusal('etcd-member-unhealthy', {
+      object: 'etcd',
+      message: `etcd is not healthy: ${ended([...wrong, ...view.troubles].join('; '))}`,
+    });
 }

@@ -6,9 +6,12 @@ import { buffer } from 'node:stream/consumers';
 import { enclosingProject, snapshotFolder } from '../runtime/files/privateFolder.js';
 import { replaceFileWith } from '../runtime/files/replaceFile.js';
 import type { Talos } from '../clients/talos.js';
-import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { messageOf } from '../runtime/errors.js';
+import { refusalsAbout, Refusal } from '../runtime/findings/refusal.js';
 import type { Step } from '../step/step.js';
 import { counted, ended } from '../runtime/words.js';
+
+const refusal = refusalsAbout('etcd');
 
 const SHA256 = 32;
 /** bolt's magic number, in the first page of the file, after its 16-byte header. */
@@ -19,7 +22,7 @@ const SECTOR = 512;
 
 /**
  * Takes an etcd snapshot from the control plane at `address` and verifies it.
- * @returns its path. @throws PreconditionFailed when it is damaged; then no file is left.
+ * @returns its path. @throws Refusal when it is damaged; then no file is left.
  */
 export async function takeEtcdSnapshot(step: Step, address: string): Promise<string> {
   const { settings, inputs, node, ctx, session } = step;
@@ -69,7 +72,7 @@ export async function latestSnapshot(
   return files.sort((left, right) => right.at - left.at)[0];
 }
 
-/** Writes a verified snapshot to `path`, with mode 0600. @throws PreconditionFailed; then no file is left. */
+/** Writes a verified snapshot to `path`, with mode 0600. @throws Refusal; then no file is left. */
 export async function writeSnapshot(talos: Pick<Talos, 'etcdSnapshot'>, address: string, path: string): Promise<void> {
   const takeAndVerify = async (draft: string): Promise<void> => {
     await talos.etcdSnapshot(address, draft);
@@ -78,12 +81,15 @@ export async function writeSnapshot(talos: Pick<Talos, 'etcdSnapshot'>, address:
   try {
     await replaceFileWith(path, takeAndVerify, { hasSecrets: true });
   } catch (error) {
-    if (error instanceof PreconditionFailed) throw error;
-    throw new PreconditionFailed({ message: `The etcd snapshot could not be saved: ${ended(messageOf(error))}` });
+    if (error instanceof Refusal) throw error;
+    throw refusal('etcd-snapshot-failed', {
+      object: 'etcd snapshot',
+      message: `The etcd snapshot could not be saved: ${ended(messageOf(error))}`,
+    });
   }
 }
 
-/** @throws PreconditionFailed unless the file is a bolt database followed by its own SHA-256. */
+/** @throws Refusal unless the file is a bolt database followed by its own SHA-256. */
 export async function verifySnapshot(file: string): Promise<void> {
   const { size } = await stat(file);
   if (size <= SHA256 || size % SECTOR !== SHA256)
@@ -94,8 +100,11 @@ export async function verifySnapshot(file: string): Promise<void> {
   if ((await sha256Of(file, size - SHA256 - 1)) !== sum.toString('hex')) throw broken('it has a wrong checksum');
 }
 
-function broken(why: string): PreconditionFailed {
-  return new PreconditionFailed({ message: `The file is not a complete etcd snapshot: ${why}.` });
+function broken(why: string): Refusal {
+  return refusal('etcd-snapshot-failed', {
+    object: 'etcd snapshot',
+    message: `The file is not a complete etcd snapshot: ${why}.`,
+  });
 }
 
 /** @param end the last byte that counts. */

@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto';
 import type { Step } from '../step/step.js';
-import { PreconditionFailed } from '../runtime/errors.js';
 import type { Processes } from '../runtime/processes/processes.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+
+const refusal = refusalsAbout('lock');
 
 /** Milliseconds of pauses after which a write gives up. Slow requests do not count: they have their own timeouts. */
 const RETRY_FOR = 30_000;
@@ -41,7 +43,8 @@ async function retryConflicts<T>({ ctx }: Step, attempt: () => Promise<T | undef
     await ctx.clock.delay(pause);
     paused += pause;
   }
-  throw new PreconditionFailed({
+  throw refusal('step-failed', {
+    object: 'rollout lease',
     message: `The rollout lease could not be written, because another program changed it during every attempt for ${RETRY_FOR / 1000} s.`,
     remedy: { fix: 'stop what else writes the lease', next: 'retry' },
   });

@@ -3,9 +3,10 @@ import type { Lease } from '../clients/kubernetesObjects.js';
 import { LEASE_NAME } from '../clients/permissions.js';
 import type { Session } from '../clients/session.js';
 import { batchOf } from '../step/batch.js';
-import { LeaseLost, PreconditionFailed } from '../runtime/errors.js';
+import { LeaseLost } from '../runtime/errors.js';
 import type { Processes } from '../runtime/processes/processes.js';
 import { until } from '../runtime/time/waiting.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
 import { watching, type Step } from '../step/step.js';
 import { recordsThatFit, type EarlierNode } from '../workloads/earlierNodes.js';
 import { assertOwnCluster } from '../step/ownCluster.js';
@@ -22,6 +23,8 @@ import {
   type RolloutLease,
 } from './leaseRecord.js';
 import { isWriting, writeInTurn } from './leaseWrites.js';
+
+const refusal = refusalsAbout('lock');
 
 /** The rollout lease, held by this process for one node. */
 export interface HeldLease {
@@ -42,7 +45,7 @@ export async function ownRecord(step: Step): Promise<NodeInProgress | undefined>
 
 /**
  * Takes the rollout lease for the step's node, or resumes it if it is already held for that node.
- * @throws PreconditionFailed with the holder, or with the other node that is out of service. It does not wait: a
+ * @throws Refusal with the holder, or with the other node that is out of service. It does not wait: a
  * waiting step would block a worker of the engine that the other node needs.
  */
 export async function acquireLease(step: Step): Promise<HeldLease> {
@@ -81,7 +84,7 @@ function heldBefore({ deps }: Step): Set<string> {
   return known;
 }
 
-/** What the lease must become so that this process holds it. @throws PreconditionFailed if it is not free. */
+/** What the lease must become so that this process holds it. @throws Refusal if it is not free. */
 async function leaseToWrite(step: Step, record: RolloutLease | undefined): Promise<HeldLease> {
   const { node, deps, ctx } = step;
   const { runId: run, holder, clock } = ctx;
@@ -96,7 +99,8 @@ async function leaseToWrite(step: Step, record: RolloutLease | undefined): Promi
   };
   const decision = decideLease(record, asking, (other) => deps.processes.gone(other));
   if (decision.kind === 'refuse')
-    throw new PreconditionFailed({
+    throw refusal('lease-held', {
+      object: 'rollout lease',
       message: `The rollout lease is not free: ${decision.found}.`,
       remedy: decision.next,
     });
@@ -117,7 +121,7 @@ async function leaseToWrite(step: Step, record: RolloutLease | undefined): Promi
 
 /**
  * The holder is on another machine, whose clock may be wrong. It counts as gone if it does not renew the lease for its
- * duration, measured by our own clock. @throws PreconditionFailed when it renews.
+ * duration, measured by our own clock. @throws Refusal when it renews.
  */
 async function waitUntilHolderGone(step: Step, record: RolloutLease): Promise<void> {
   const { clock, signal } = step.ctx;
@@ -133,7 +137,7 @@ async function waitUntilHolderGone(step: Step, record: RolloutLease): Promise<vo
       const now = await readRolloutLease(step);
       if (now?.renewedAt !== record.renewedAt || now.holder !== record.holder) {
         const message = `The rollout lease is not free: ${now?.holder || 'another run'} holds it and renews it.`;
-        throw new PreconditionFailed({ message, remedy: 'wait until that run has finished' });
+        throw refusal('lease-held', { object: 'rollout lease', message, remedy: 'wait until that run has finished' });
       }
       return clock.elapsed() >= end ? { done: undefined } : { waiting: `${record.holder} may still renew the lease` };
     },

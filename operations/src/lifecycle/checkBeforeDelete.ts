@@ -1,4 +1,5 @@
-import { PreconditionFailed } from '../runtime/errors.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import type { Step } from '../step/step.js';
 import type { Node } from '../clients/kubernetesObjects.js';
 import { readNode } from '../node/cordon.js';
@@ -24,11 +25,13 @@ import { trustedStorage } from '../storageSteps/stepStorage.js';
 import { assertEvacuated, refuseLastCopies } from '../storageSteps/storageGuard.js';
 import { requireLease } from '../lease/rolloutLease.js';
 
+const refusal = refusalsAbout('node');
+
 /**
  * The last check before the VM is deleted. Proxmox and Kubernetes must show the planned machine under this id, and it
  * must hold no replica and no last copy of a volume, except on a data disk that outlives the VM. The next VM must be able to
  * start. After a long wait for Proxmox, all checks are repeated.
- * @throws PreconditionFailed when one of these is false or cannot be checked.
+ * @throws Refusal when one of these is false or cannot be checked.
  */
 export async function checkBeforeDelete(step: Step): Promise<void> {
   await requireLease(step);
@@ -106,7 +109,11 @@ export async function assertDrained(step: Step, node: Node): Promise<void> {
   const { name } = step.node;
   if (node.spec?.unschedulable !== true) {
     const message = `${name} is not cordoned any more, so it may have pods again.`;
-    throw new PreconditionFailed({ message, remedy: { next: 'restart', which: 'drains it first' } });
+    throw refusal('changed-by-hand', {
+      ...aboutNode(name),
+      message,
+      remedy: { next: 'restart', which: 'drains it first' },
+    });
   }
   const { evict, refused } = sortPods(await readPodsOfNode(step), step.settings);
   if (evict.length + refused.length > 0) await drainNode(step);

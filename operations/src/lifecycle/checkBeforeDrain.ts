@@ -16,7 +16,7 @@ import { ClusterView } from '../cluster/view.js';
 
 /**
  * The first step of a node: waits for what passes, asks the rules, and records what must be true again after its return.
- * @throws PreconditionFailed.
+ * @throws Refusal.
  */
 export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<void> {
   const { ctx } = step;

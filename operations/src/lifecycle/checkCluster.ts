@@ -12,8 +12,7 @@ import type { NodeChange } from '../preflight/request.js';
 import { fewerHostsFindings } from '../preflight/rules/storage/fewerHosts.js';
 import { emptyDirLosses } from '../preflight/rules/storage/lostEmptyDirs.js';
 import { takeClusterSnapshot } from '../preflight/snapshot.js';
-import { PreconditionFailed } from '../runtime/errors.js';
-import { refuseBlockers } from '../runtime/findings/finding.js';
+import { refusalsAbout, refuseBlockers } from '../runtime/findings/refusal.js';
 import { refuseLosses } from '../runtime/findings/loss.js';
 import type { Step } from '../step/step.js';
 import type { StorageSystem } from '../storage/backend.js';
@@ -24,12 +23,14 @@ import { refuseLastCopies } from '../storageSteps/storageGuard.js';
 import type { ClusterView } from '../cluster/view.js';
 import { readNodeHosts } from '../vm/nodeHosts.js';
 
+const refusal = refusalsAbout('reachability');
+
 /** Seconds for a storage system to answer. Short, because no drain has moved its controller yet. */
 const STORAGE_ANSWERS = 10;
 
 /**
  * Checks that etcd, the storage and the other nodes can do without this node. Other batch members that are out of service are
- * ignored. @throws PreconditionFailed with all problems.
+ * ignored. @throws Refusal with all problems.
  */
 export async function checkCluster(
   step: Step,
@@ -87,7 +88,7 @@ function leftForGood(address: string, view: EtcdView, nodes: Node[]): boolean {
 
 /**
  * Only for a direct `pulumi up`. A run has judged all its changes together, and two nodes that swap their hosts share one in
- * between. @throws PreconditionFailed if all copies of a volume would be on one host after this change.
+ * between. @throws Refusal if all copies of a volume would be on one host after this change.
  */
 export async function refuseCopiesOnOneHost(step: Step, { view }: { view: ClusterView }): Promise<void> {
   const { session, node, settings, ctx, inputs } = step;
@@ -97,7 +98,8 @@ export async function refuseCopiesOnOneHost(step: Step, { view }: { view: Cluste
   if (!volumes.some(({ copies }) => copies.length > 1 && copies.some((copy) => copy.node === node.name))) return;
   const snapshot = await takeClusterSnapshot(view, settings, ctx.clock.now());
   if ('trouble' in snapshot.kubernetes)
-    throw new PreconditionFailed({
+    throw refusal('unreachable', {
+      object: 'the Kubernetes API',
       message: `The copies of volumes could not be read: ${snapshot.kubernetes.trouble}`,
     });
   const names = snapshot.kubernetes.value.nodes.map(({ metadata }) => metadata.name);

@@ -8,8 +8,9 @@ import { apiServerDowngrades } from '../preflight/rules/versions/apiServerDowngr
 import { etcdTooOld } from '../preflight/rules/versions/etcdTooOld.js';
 import { versionFindings } from '../preflight/rules/versions/versions.js';
 import type { LifecycleInputs, NextMachine, NodeTarget, Settings } from '../runtime/contract/contract.js';
-import { PreconditionFailed } from '../runtime/errors.js';
-import { type Finding, refuseBlockers } from '../runtime/findings/finding.js';
+import type { Finding } from '../runtime/findings/finding.js';
+import { refusalsAbout, refuseBlockers } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import { howToAccept, proxOps } from '../runtime/findings/remedy.js';
 import { realClock } from '../runtime/time/clock.js';
 import { named } from '../runtime/words.js';
@@ -20,11 +21,13 @@ import { byHardwareAddress } from '../talosForm/mainDocument.js';
 import { changesWithStaged, isSetByProxOps, lossIn, type ValueChange } from '../talosForm/valueChanges.js';
 import { isAcceptedMissing, subjectOn } from '../workloads/accepted.js';
 
+const refusal = refusalsAbout('node');
+
 /* A direct `pulumi up` has no plan. So it asks here what a plan asks about a node's next release and machine configuration. */
 
 /**
  * For the first step of a replacement.
- * @throws PreconditionFailed if the next release is not supported, or the next machine lacks what was changed with talosctl.
+ * @throws Refusal if the next release is not supported, or the next machine lacks what was changed with talosctl.
  */
 export async function checkDirectReplacement(step: Step, { view }: { view: ClusterView }): Promise<void> {
   const { node, settings, ctx, inputs } = step;
@@ -46,7 +49,7 @@ export async function checkDirectReplacement(step: Step, { view }: { view: Clust
 
 /**
  * Before the provider sends a running machine its whole configuration, as even for a label.
- * @param applied the one that it has sent before. @throws PreconditionFailed.
+ * @param applied the one that it has sent before. @throws Refusal.
  */
 export async function checkDirectUpdate(step: Step, applied: string, next: NextMachine): Promise<void> {
   const changes = changesOf(await readLive(step), next, applied);
@@ -61,7 +64,7 @@ export async function checkDirectUpdate(step: Step, applied: string, next: NextM
 
 /**
  * Before the VM of a new node is created. In a first build, no API answers, and there is no cluster that the node must fit.
- * @throws PreconditionFailed.
+ * @throws Refusal.
  */
 export async function refuseNewNode(
   { node, access, settings }: Pick<LifecycleInputs, 'node' | 'access' | 'settings'>,
@@ -117,7 +120,8 @@ function refuseLoss({ node: { name }, settings }: Step, lost: string[]): void {
   const subjectOf = (setting: string): string => subjectOn(name, settingSubject(setting));
   const unaccepted = lost.filter((setting) => !isAcceptedMissing(subjectOf(setting), settings));
   if (unaccepted.length === 0) return;
-  throw new PreconditionFailed({
+  throw refusal('setting-lost', {
+    ...aboutNode(name),
     message: `${name} is not changed, because it would lose what the machine has and the stack file does not: ${named(unaccepted)}.`,
     remedy: `To see how to keep that: ${proxOps('plan')}\nTo let it go: ${howToAccept(unaccepted.map(subjectOf))}`,
   });

@@ -2,9 +2,8 @@ import type { Linstor } from '../systems/linstor/client/client.js';
 import { TalosError } from '../clients/talos.js';
 import type { EtcdMember } from '../clients/talosOutput.js';
 import { holds } from '../clients/kubernetesObjects.js';
-import { assertQuorumWithout, hostsOf, readEtcd } from '../cluster/etcdView.js';
+import { findingsWithout, hostsOf, readEtcd } from '../cluster/etcdView.js';
 import { lastCopies } from '../systems/linstor/rules.js';
-import { PreconditionFailed } from '../runtime/errors.js';
 import type { PollResult } from '../runtime/time/waiting.js';
 import { expectWithin, type Step } from '../step/step.js';
 import { readNode } from '../node/cordon.js';
@@ -13,6 +12,10 @@ import { callController } from '../systems/linstor/steps/guard.js';
 import { forgetSatellite } from '../systems/linstor/steps/forgetSatellite.js';
 import { forgetKubernetesNode } from './removeNode.js';
 import { named } from '../runtime/words.js';
+import { refusalsAbout, refuseBlockers } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
+
+const refusal = refusalsAbout('node');
 
 /** A record in the cluster of a machine that no longer exists. */
 export type RecordOfGoneMachine =
@@ -24,7 +27,7 @@ export type RecordOfGoneMachine =
 /**
  * Removes one such record. The caller has proved that no host has the machine; this checks that it does not answer
  * either.
- * @throws PreconditionFailed when it does: nothing was removed.
+ * @throws Refusal when it does: nothing was removed.
  */
 export async function forgetRemembered(step: Step, remembered: RecordOfGoneMachine): Promise<void> {
   switch (remembered.what) {
@@ -40,7 +43,8 @@ export async function forgetRemembered(step: Step, remembered: RecordOfGoneMachi
 async function forgetDeadNode(step: Step): Promise<void> {
   const node = await readNode(step);
   if (node && holds(node, 'Ready'))
-    throw new PreconditionFailed({
+    throw refusal('machine-still-runs', {
+      ...aboutNode(step.node.name),
       message: `The machine of ${step.node.name} still runs: its kubelet reports it Ready.`,
     });
   await forgetKubernetesNode(step);
@@ -51,7 +55,8 @@ async function refuseLastCopies(step: Step, linstor: Linstor): Promise<void> {
   const [nodes, resources] = await callController(step, () => Promise.all([linstor.nodes(), linstor.resources()]));
   const last = lastCopies(nodes, resources, step.node.name);
   if (last.length === 0) return;
-  throw new PreconditionFailed({
+  throw refusal('last-copy', {
+    ...aboutNode(step.node.name),
     message: `The LINSTOR node ${step.node.name} has the only UpToDate copy of ${named(last)}.`,
     remedy: 'bring its machine back, or restore these volumes from a backup before you remove the node',
   });
@@ -61,11 +66,15 @@ async function forgetDeadMember(step: Step, id: string): Promise<void> {
   const view = await readEtcd(step.session.talos, step.inputs.access.controlPlanes);
   const member = view.members.find((candidate) => candidate.id === id);
   if (!member) return step.report(`etcd member ${id} is already gone`);
-  if (view.live.has(id)) throw new PreconditionFailed({ message: `The etcd member ${id} is not dead: it answers.` });
+  if (view.live.has(id))
+    throw refusal('machine-still-runs', {
+      object: `etcd member ${id}`,
+      message: `The etcd member ${id} is not dead: it answers.`,
+    });
   // This computer may have no route to the address that the member advertises.
   for (const address of new Set([...hostsOf(member), step.node.address].filter((one) => one !== '')))
     await refuseAnswer(step, member, address);
-  assertQuorumWithout(view, member);
+  refuseBlockers(findingsWithout(view, member));
   await removeDeadMember(step, view, member);
   await waitUntilRemoved(step, id);
   step.report(`etcd member ${id} removed`);
@@ -80,11 +89,15 @@ async function refuseAnswer(step: Step, { id }: EtcdMember, address: string): Pr
     if (!(error instanceof TalosError)) throw error;
     // No machine, or one that was never part of this cluster: not this member.
     if (error.trouble === 'unreachable' || error.trouble === 'foreign') return;
-    throw new PreconditionFailed({
+    throw refusal('machine-still-runs', {
+      object: `etcd member ${id}`,
       message: `A machine of this cluster still answers at ${address} (${error.message}).`,
     });
   }
-  throw new PreconditionFailed({ message: `The etcd member ${id} is not dead: it answers at ${address}.` });
+  throw refusal('machine-still-runs', {
+    object: `etcd member ${id}`,
+    message: `The etcd member ${id} is not dead: it answers at ${address}.`,
+  });
 }
 
 /** Waits until the live members no longer list this one. Other members may be dead, too. */

@@ -12,7 +12,8 @@ import { refuseLostDevices } from '../preflight/rules/proxmox/lostSettings.js';
 import { refuseLostContents } from '../preflight/rules/proxmox/vmContents.js';
 import type { PreflightRequest } from '../preflight/request.js';
 import type { PreflightRule } from '../preflight/rule.js';
-import { type Finding, refuseBlockers } from '../runtime/findings/finding.js';
+import type { Finding } from '../runtime/findings/finding.js';
+import { refuseBlockers } from '../runtime/findings/refusal.js';
 import type { Step } from '../step/step.js';
 import { checkDataDisk } from '../storageSteps/dataDisks.js';
 import { stepKeepsDisk } from '../storageSteps/stepFate.js';
@@ -37,7 +38,7 @@ export interface LeavingNode {
 interface NodeRule {
   /** The nodes before whose drain it is asked. */
   beforeNode: (node: LeavingNode) => boolean;
-  /** @throws PreconditionFailed. */
+  /** @throws Refusal. */
   refuse: (step: Step, node: LeavingNode) => void | Promise<void>;
   /**
    * With this, the preflight asks it before the run, too, if Proxmox answers. What the preflight predicts from its snapshot or

@@ -8,8 +8,9 @@ import { proxmoxCause } from '../diagnosis/causes.js';
 import { causeFindings } from '../diagnosis/gates.js';
 import { describeUnavailableVolume, findUnavailableVolume } from '../diagnosis/unavailableVolume.js';
 import type { VmNeeds } from '../runtime/contract/contract.js';
-import { PreconditionFailed } from '../runtime/errors.js';
-import { refuseBlockers } from '../runtime/findings/finding.js';
+import { refusalsAbout, refuseBlockers } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
+import { commandAfter } from '../runtime/findings/ways.js';
 import { tryRead, valueOf } from '../runtime/read.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import type { Step } from '../step/step.js';
@@ -21,11 +22,13 @@ import { ask } from '../preflight/rule.js';
 import { PROXMOX_RULES } from '../preflight/rules/rules.js';
 import { templateDiskFindings } from '../preflight/rules/proxmox/template.js';
 
+const refusal = refusalsAbout('storage');
+
 /**
  * Call before a node leaves etcd or its VM is deleted for a replacement. Asks the preflight's gates and rules for the next VM
  * again: the plan may be hours old, a direct `pulumi up` has none, and the state only knows what earlier updates have seen.
  * @returns whether it had to wait for a lock on the template. Then the caller's earlier checks may be outdated.
- * @throws PreconditionFailed. @throws ProxmoxError if Proxmox cannot show it.
+ * @throws Refusal. @throws ProxmoxError if Proxmox cannot show it.
  */
 export async function refuseImpossibleVm(step: Step): Promise<boolean> {
   const { session, ctx, report } = step;
@@ -57,7 +60,7 @@ export async function refuseImpossibleVm(step: Step): Promise<boolean> {
 
 /**
  * Call before a VM is stopped or deleted. Without a quorum, Proxmox still stops a VM, but neither deletes nor starts one.
- * @returns Proxmox as it is now. @throws PreconditionFailed.
+ * @returns Proxmox as it is now. @throws Refusal.
  */
 export async function refuseClosedGate({ session, node }: Step): Promise<ProxmoxSite> {
   const site = await session.proxmox.site();
@@ -68,7 +71,7 @@ export async function refuseClosedGate({ session, node }: Step): Promise<Proxmox
 
 /**
  * Call before a VM is stopped that must start again. One that is off loses nothing by that.
- * @throws PreconditionFailed. @throws ProxmoxError if Proxmox cannot show it.
+ * @throws Refusal. @throws ProxmoxError if Proxmox cannot show it.
  */
 export async function refuseUnstartableVm({ session: { proxmox }, node }: Step): Promise<void> {
   const [vm, site] = await Promise.all([proxmox.vm(node.vmId), proxmox.site()]);
@@ -114,12 +117,16 @@ async function refuseOtherVolumes(step: Step, host: string, named: Record<string
   for (const disk of kept) {
     const [next, { volume }] = [named[keyOf(disk)], await checkHandOver(session.proxmox.writer, disk)];
     if (next === undefined || next === volume) continue;
-    throw new PreconditionFailed({
+    throw refusal('data-disk-unprotected', {
+      ...aboutNode(node.name),
       message: `The next VM of ${node.name} would get ${next}, but Proxmox has its data disk as ${volume}.`,
       remedy:
         host === node.host
-          ? `to record where the disk is: ${proxOps('roll')}`
-          : `keep the node where its disk is, with nodes.${node.name}.host: ${node.host}`,
+          ? commandAfter('to record where the disk is', 'roll')
+          : {
+              text: `keep the node where its disk is, with nodes.${node.name}.host: ${node.host}`,
+              edits: [{ key: `nodes.${node.name}.host`, value: node.host }],
+            },
     });
   }
   for (const [key, volume] of Object.entries(named)) {
@@ -128,7 +135,8 @@ async function refuseOtherVolumes(step: Step, host: string, named: Record<string
     // On shared storage, the disk gets this name right before its VM is deleted.
     const disk = { ...userOf(step), slot: slotAt(key) ?? 1 };
     if ((await plannedVm(step)) && (await checkOwnedDisk(session.proxmox.writer, disk))?.volume === volume) continue;
-    throw new PreconditionFailed({
+    throw refusal('data-disk-missing', {
+      ...aboutNode(node.name),
       message: `${node.name} cannot get a new VM, because its data disk ${volume} does not exist on ${host}.`,
       remedy: `to see what has happened to it: ${proxOps('status')}`,
     });

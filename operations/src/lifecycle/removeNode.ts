@@ -1,4 +1,3 @@
-import { PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step/step.js';
 import { nodePath, readNode } from '../node/cordon.js';
 import { waitUntilHealthyWithout, removeDeadMember } from '../etcd/etcd.js';
@@ -12,12 +11,17 @@ import { fenced, acquireLease } from '../lease/rolloutLease.js';
 import { releaseWithRecord } from '../node/servedRecords.js';
 import { resetCommand } from '../node/metal.js';
 import { LEFT_TO_DO } from '../runtime/findings/leftToDo.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutVm } from '../runtime/findings/subject.js';
+
+const refusal = refusalsAbout('node');
 
 /** Removes a node whose VM is gone from etcd, LINSTOR and Kubernetes, then releases the lease. */
 export async function forgetNode(step: Step): Promise<void> {
   await acquireLease(step);
   if (await plannedVm(step))
-    throw new PreconditionFailed({
+    throw refusal('machine-still-runs', {
+      ...aboutVm(step.node.vmId),
       message: `VM ${step.node.vmId} still exists, and must be deleted before its node is removed.`,
     });
   if (step.node.role === 'controlplane') await forgetMember(step);

@@ -50,7 +50,7 @@ import type { LifecycleInputs, LifecycleStep, StepContext } from '../runtime/con
 import { nodeInRun, runContext } from '../runtime/contract/runContext.js';
 import { stepError } from '../step/stepError.js';
 import { entryOf, STEP, stepsFor, stepsOf } from '../runtime/contract/table.js';
-import { LeaseLost, messageOf, PreconditionFailed, onError } from '../runtime/errors.js';
+import { LeaseLost, messageOf, onError } from '../runtime/errors.js';
 import {
   afterCtrlC,
   openStep,
@@ -67,7 +67,11 @@ import { isTornDown } from '../runtime/contract/teardown.js';
 import { FIX, type NextAction, proxOps } from '../runtime/findings/remedy.js';
 import type { PollResult } from '../runtime/time/waiting.js';
 import { sentence } from '../runtime/words.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import { type HarmfulStep, requirePermitted } from '../step/permitted.js';
+
+const refusal = refusalsAbout('health');
 
 /** What a join found; plain JSON, stored with the resource. */
 export type JoinResult = Record<string, string>;
@@ -398,7 +402,7 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   return { checks: `${health.passed}/${health.total}`, ...(copied > 0 && { copied: String(copied) }) };
 }
 
-/** A node that is healthy itself is not rolled back. @throws PreconditionFailed. */
+/** A node that is healthy itself is not rolled back. @throws Refusal. */
 async function unhealthy(step: Step, health: HealthReport): Promise<never> {
   const { node, settings } = step;
   const fault = ownFaults(health, node.name);
@@ -412,7 +416,7 @@ async function unhealthy(step: Step, health: HealthReport): Promise<never> {
     ...(mayBeRelease ? { or: 'roll back' } : { note: `${node.name} itself is healthy, so do not roll it back` }),
     ...(await wayPastBrokenNodes(step, subjects)),
   };
-  const failure = new PreconditionFailed({ message, remedy });
+  const failure = refusal('health-check-fails', { ...aboutNode(node.name), message, remedy });
   throw fault === '' ? failure : await blame(step, failure, fault);
 }
 

@@ -5,7 +5,9 @@ import { isUuidOf } from '../clients/ownMachine.js';
 import { TalosError } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import { NotAtItsAddress, writeTo } from '../clients/talosWrites.js';
-import { onError, PreconditionFailed } from '../runtime/errors.js';
+import { onError } from '../runtime/errors.js';
+import { refusalsAbout, Refusal } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import { nodeInRun } from '../runtime/contract/runContext.js';
 import { notResponding, WaitTimeout, type PollResult } from '../runtime/time/waiting.js';
 import { Downloads } from '../node/downloads.js';
@@ -24,6 +26,8 @@ import { fenced, requireLease } from '../lease/rolloutLease.js';
 import { onOtherMachine } from '../vm/plannedVm.js';
 import { counted, ended } from '../runtime/words.js';
 import { servicesIn, serviceStates } from '../cluster/timeoutReasons.js';
+
+const refusal = refusalsAbout('node');
 
 /*
  * A node gets here in one of two ways:
@@ -45,7 +49,7 @@ const LOOK_EVERY = 2_000;
  * Waits until Talos runs the planned version and schematic, and the node is Ready with the planned kubelet. A machine
  * that stalls, and downloads nothing, is rebooted through Talos if it is returning.
  * @param isReturning a rollout has taken the node out of service, and must bring it back.
- * @throws PreconditionFailed with the last state.
+ * @throws Refusal with the last state.
  */
 export async function joinReady(step: Step, isReturning: boolean): Promise<Record<string, string>> {
   try {
@@ -58,7 +62,7 @@ export async function joinReady(step: Step, isReturning: boolean): Promise<Recor
     return found;
   } catch (error) {
     // If another machine has taken the node's address, the release is not to blame.
-    const mayBeRelease = isReturning && error instanceof PreconditionFailed && !(error instanceof NotAtItsAddress);
+    const mayBeRelease = isReturning && error instanceof Refusal && !(error instanceof NotAtItsAddress);
     throw mayBeRelease ? await blame(step, error) : error;
   }
 }
@@ -79,7 +83,7 @@ async function awaitMachine(step: Step, isReturning: boolean): Promise<Record<st
       const downloads = new Downloads(step, timeout);
       return await waitFor(step, { ...options, timeout, look: async () => downloads.with(await machine.look()) });
     } catch (error) {
-      if (error instanceof WaitTimeout || error instanceof PreconditionFailed) await refuseMovedMachine(step);
+      if (error instanceof WaitTimeout || error instanceof Refusal) await refuseMovedMachine(step);
       if (!(error instanceof WaitTimeout)) throw error;
       if (slice === reboots) {
         // This computer may have been without a network. Once it reads the lease, it can also see the machine.
@@ -95,13 +99,14 @@ async function awaitMachine(step: Step, isReturning: boolean): Promise<Record<st
   }
 }
 
-function stalled(step: Step, waiting: string, reboots: number): PreconditionFailed {
+function stalled(step: Step, waiting: string, reboots: number): Refusal {
   const limit = `${step.settings.nodeReadyTimeout} s (rollout.nodeReadyTimeout)`;
   const tried = reboots === 0 ? '' : `, also after ${counted(reboots, 'reboot')}`;
   const hint = /\bext-\S+ not running/.test(waiting)
     ? ' An extension may be waiting for its ExtensionServiceConfig.'
     : '';
-  return new PreconditionFailed({
+  return refusal('node-unhealthy', {
+    ...aboutNode(step.node.name),
     message: `The node was not Ready within ${limit}${tried}: ${ended(waiting)}${hint}`,
   });
 }
@@ -190,13 +195,14 @@ class JoiningMachine {
     const now = this.step.ctx.clock.elapsed();
     this.maintenanceSince ??= now;
     if (now - this.maintenanceSince < LEAVES_MAINTENANCE) return { waiting: 'Talos is in maintenance mode' };
-    throw new PreconditionFailed({
+    throw refusal('configuration-refused', {
+      ...aboutNode(this.step.node.name),
       message:
         'Talos stays in maintenance mode: it has no configuration, or has rejected it. The console of its VM shows why.',
     });
   }
 
-  /** @throws PreconditionFailed at once for another version or schematic, because waiting does not change it. */
+  /** @throws Refusal at once for another version or schematic, because waiting does not change it. */
   private async verifyTalos(): Promise<void> {
     const { release } = this.step.inputs;
     if (this.verified || !release) return;
@@ -204,12 +210,16 @@ class JoiningMachine {
     const { address } = this.step.node;
     const [version, extensions] = await Promise.all([talos.version(address), talos.extensions(address)]);
     if (version !== release.talos)
-      throw new PreconditionFailed({ message: `The machine runs Talos ${version} instead of ${release.talos}.` });
+      throw refusal('release-does-not-boot', {
+        ...aboutNode(this.step.node.name),
+        message: `The machine runs Talos ${version} instead of ${release.talos}.`,
+      });
     const schematic = reportedSchematic(extensions) ?? '(none)';
     // A node that returns with its old VM has got no image. If it was adopted, its schematic is not that of its next VM.
     const { restored, hasOldVm = restored !== undefined } = nodeInRun(this.step.node.name, this.step.deps.env);
     if (schematic !== release.schematic && !isOwnInstaller(release.schematic) && !hasOldVm)
-      throw new PreconditionFailed({
+      throw refusal('release-does-not-boot', {
+        ...aboutNode(this.step.node.name),
         message: `The machine runs an image with the schematic ${schematic} instead of ${release.schematic}.`,
       });
     this.verified = true;
@@ -229,7 +239,10 @@ class JoiningMachine {
     if (this.isReturning) await removeOutOfServiceTaint(this.step, found);
     const wanted = this.step.ctx.acceptsAnyKubelet ? undefined : inputs.release?.kubernetes;
     if (wanted !== undefined && info.kubeletVersion !== wanted)
-      throw new PreconditionFailed({ message: `The node runs kubelet ${info.kubeletVersion} instead of ${wanted}.` });
+      throw refusal('release-does-not-boot', {
+        ...aboutNode(this.step.node.name),
+        message: `The node runs kubelet ${info.kubeletVersion} instead of ${wanted}.`,
+      });
     const versions = { talos: inputs.release?.talos ?? '', kubelet: info.kubeletVersion };
     if (!holds(found, 'Ready')) {
       if (!(await this.awaitsFirstCni(found))) return { waiting: `the node is not Ready yet${notReady(found)}` };

@@ -5,12 +5,15 @@ import { checkDataDisk, saveDataDisk } from '../storageSteps/dataDisks.js';
 import { isOnlyControlPlane, snapshotForNextVm } from '../etcd/onlyControlPlane.js';
 import { takeEtcdSnapshot } from '../etcd/snapshot.js';
 import type { Step } from '../step/step.js';
-import { PreconditionFailed } from '../runtime/errors.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { counted } from '../runtime/words.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutNode, aboutVm } from '../runtime/findings/subject.js';
 import type { DoomedVm } from '../deletion/doomed.js';
 import { deleteVm } from '../deletion/refusal.js';
+
+const refusal = refusalsAbout('node');
 
 /*
  * If the new API server of the only control plane never starts, no guard can run and the lease cannot be read. A rollback
@@ -24,26 +27,32 @@ export async function isWithoutApi({ session, node, inputs }: Step): Promise<boo
   return (await session.apiServers.notReady(node.address)) !== undefined;
 }
 
-/** Instead of `fenced`. @throws PreconditionFailed if the API server has started after all. */
+/** Instead of `fenced`. @throws Refusal if the API server has started after all. */
 export async function onlyWithoutApi<T>(step: Step, write: () => Promise<T>): Promise<T> {
   if (await isWithoutApi(step)) return write();
-  throw new PreconditionFailed({ message: 'Its API server has started after all.', remedy: { next: 'resume' } });
+  throw refusal('not-planned', {
+    ...aboutNode(step.node.name),
+    message: 'Its API server has started after all.',
+    remedy: { next: 'resume' },
+  });
 }
 
 /**
  * Saves etcd for the next VM, and deletes this one. The caller must have created it, and its node must not have joined:
- * then its system disk has no data but that of etcd. @throws PreconditionFailed.
+ * then its system disk has no data but that of etcd. @throws Refusal.
  */
 export async function discardNewVm(step: Step): Promise<void> {
   const { session, node, inputs } = step;
   await waitForVmLock(step);
   const view = await readEtcd(session.talos, inputs.access.controlPlanes);
   if (!isOnlyMember(view, memberOf(view, node)))
-    throw new PreconditionFailed({
+    throw refusal('not-planned', {
+      ...aboutNode(node.name),
       message: `${node.name} is not the only etcd member: etcd has ${counted(view.members.length, 'member')}.`,
     });
   const snapshot = await takeEtcdSnapshot(step, node.address);
-  if (!(await plannedVm(step))) throw new PreconditionFailed({ message: `VM ${node.vmId} no longer exists.` });
+  if (!(await plannedVm(step)))
+    throw refusal('vm-missing-in-place', { ...aboutVm(node.vmId), message: `VM ${node.vmId} no longer exists.` });
   await checkDataDisk(step);
   if (await refuseImpossibleVm(step)) return discardNewVm(step);
   await onlyWithoutApi(step, () => rename(snapshot, snapshotForNextVm(inputs)));

@@ -2,11 +2,13 @@ import { hash } from 'node:crypto';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { KubeObject } from '../clients/kubernetesObjects.js';
 import type { StepContext } from '../runtime/contract/contract.js';
-import { PreconditionFailed } from '../runtime/errors.js';
 import { until, type PollResult } from '../runtime/time/waiting.js';
 import { flannelSettingsIn, readWorkloads, SETTINGS_DIGEST, type ManifestComponent, type Workload } from './compare.js';
 import { withoutForeignFields } from './ownership.js';
 import { counted } from '../runtime/words.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+
+const refusal = refusalsAbout('pod');
 
 /** Objects of any kind. */
 export interface Objects {
@@ -28,7 +30,7 @@ const LOOK_EVERY = 2_000;
 /** Seconds. These pods have no probe, so one that crashes on a new flag is Ready for a moment, and the next one would follow. */
 const MUST_RUN_FOR = 10;
 
-/** Applies the manifest, and waits until all pods are replaced. Deletes nothing. @throws PreconditionFailed. */
+/** Applies the manifest, and waits until all pods are replaced. Deletes nothing. @throws Refusal. */
 export async function updateComponent(component: ManifestComponent, updating: ManifestUpdate): Promise<void> {
   const { kubernetes, objects, clock, signal, report, timeout } = updating;
   const { name, workload } = component;
@@ -47,7 +49,7 @@ export async function updateComponent(component: ManifestComponent, updating: Ma
     onTimeout: ({ waiting, seconds }) => {
       const fix = `find the cause, and fix it: kubectl -n kube-system describe ${workload.kind?.toLowerCase()} ${name}`;
       const message = `The new pods of ${name} were not ready within ${seconds} s (rollout.healthTimeout): ${waiting}.`;
-      throw new PreconditionFailed({ message, remedy: { fix } });
+      throw refusal('step-timed-out', { object: name, message, remedy: { fix } });
     },
   });
 }

@@ -7,7 +7,7 @@ import type { KubeObject, Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import { TalosError } from '../clients/talos.js';
 import { writeTo } from '../clients/talosWrites.js';
-import { onError, PreconditionFailed } from '../runtime/errors.js';
+import { onError } from '../runtime/errors.js';
 import { Downloads } from './downloads.js';
 import type { PollResult, WaitTimeout } from '../runtime/time/waiting.js';
 import { expectWithin, waitFor, watching, type Step } from '../step/step.js';
@@ -15,8 +15,12 @@ import { readNode } from './cordon.js';
 import { fenced } from '../lease/rolloutLease.js';
 import { blame } from './ownFault.js';
 import { ended } from '../runtime/words.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import { talosConditions } from '../cluster/timeoutReasons.js';
 import { ownMachine } from './ownMachine.js';
+
+const refusal = refusalsAbout('node');
 
 const API_SERVER = 'kube-apiserver';
 const COMPONENTS = [API_SERVER, 'kube-controller-manager', 'kube-scheduler'];
@@ -27,7 +31,7 @@ const LOOK_EVERY = 2_000;
 
 /**
  * Part of `saveAndHandOver`, which methods call: the other API servers must serve, and one of them gets the VIP.
- * @throws PreconditionFailed.
+ * @throws Refusal.
  */
 export async function handOverApi(
   step: Step,
@@ -67,7 +71,7 @@ export async function stopApiServer(step: Step): Promise<void> {
  * Waits until a control plane runs the static pods of its configuration, and its own API server is ready. The node is
  * Ready, and so is Talos, up to 20 s before these pods even exist.
  * @param holdsLease then a failure is recorded as the node's fault. @param giveUp throws to end the wait early.
- * @throws PreconditionFailed.
+ * @throws Refusal.
  */
 export async function awaitApiServer(step: Step, holdsLease: boolean, giveUp?: () => Promise<void>): Promise<void> {
   const { session, node, settings } = step;
@@ -81,7 +85,8 @@ export async function awaitApiServer(step: Step, holdsLease: boolean, giveUp?: (
     return why === undefined ? { done: undefined } : { waiting: `its API server is not ready (${why})` };
   };
   const onTimeout = async ({ waiting, seconds }: WaitTimeout): Promise<never> => {
-    const failure = new PreconditionFailed({
+    const failure = refusal('api-server-down', {
+      ...aboutNode(node.name),
       message: `The API server and the static pods of ${node.name} were not ready within ${seconds} s (rollout.nodeReadyTimeout): ${ended(waiting)}`,
     });
     throw holdsLease && (await isOwnFault(step)) ? await blame(step, failure, waiting) : failure;

@@ -1,12 +1,16 @@
 import type { Settings } from '../runtime/contract/contract.js';
-import { messageOf, PreconditionFailed } from '../runtime/errors.js';
-import { findingsAbout, refuseBlockers, type Finding } from '../runtime/findings/finding.js';
+import { messageOf } from '../runtime/errors.js';
+import { findingsAbout, type Finding } from '../runtime/findings/finding.js';
+import { refusalsAbout, refuseBlockers } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import { howToAccept, proxOps } from '../runtime/findings/remedy.js';
 import { person } from '../runtime/findings/ways.js';
 import type { Step } from '../step/step.js';
 import { isAcceptedMissing, subjectOn } from '../workloads/accepted.js';
 import { bootProblems, type BootProblem } from './nextBoot.js';
 import { askedMachineOfStep, unlessDown } from './unlessDown.js';
+
+const refusal = refusalsAbout('node');
 
 const { blocker, warning } = findingsAbout('node');
 
@@ -51,7 +55,7 @@ function cures(node: string, problems: readonly BootProblem[]): string[] {
   return [undo, `To keep the change instead, give a node with a VM a new system disk: ${replace}`];
 }
 
-/** @param configuration see `bootProblems`. @throws PreconditionFailed if that boot would fail, or may. */
+/** @param configuration see `bootProblems`. @throws Refusal if that boot would fail, or may. */
 export async function refuseFailingBoot(
   step: Step,
   bootsWith: BootsWith = 'all disks',
@@ -62,7 +66,8 @@ export async function refuseFailingBoot(
   if (isAcceptedMissing(subject, settings)) return;
   const read = (): Promise<BootProblem[]> => bootProblems(session.talos, node.address, configuration);
   const refuse = (error: unknown): never => {
-    throw new PreconditionFailed({
+    throw refusal('check-unanswered', {
+      ...aboutNode(node.name),
       message: `${node.name} was not stopped, because Talos did not say whether it can boot again (${messageOf(error)}).`,
       remedy: `try again when its Talos API answers. To continue anyway: ${howToAccept([subject])}`,
     });

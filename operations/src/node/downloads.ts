@@ -3,10 +3,13 @@ import { TalosError, type Talos } from '../clients/talos.js';
 import { UnexpectedOutput } from '../clients/talosOutput.js';
 import { type TalosWriter, writeTo } from '../clients/talosWrites.js';
 import type { StepContext } from '../runtime/contract/contract.js';
-import { PreconditionFailed } from '../runtime/errors.js';
 import { OVER, until, type RemainingWork, type PollResult } from '../runtime/time/waiting.js';
 import { retry } from '../runtime/time/retry.js';
 import { MIB } from '../runtime/sizes.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
+
+const refusal = refusalsAbout('node');
 
 /** The store shrinks when an image is unpacked, but also when a download starts again, which may repeat for ever. */
 const MOST_RESTARTS = 12;
@@ -30,7 +33,7 @@ interface Machine {
   ctx: Pick<StepContext, 'clock' | 'signal'>;
 }
 
-/** Pulls an image for as long as the download advances. Returns early after Ctrl-C. @throws TalosError, PreconditionFailed. */
+/** Pulls an image for as long as the download advances. Returns early after Ctrl-C. @throws TalosError, Refusal. */
 export async function pullImage(machine: Machine, image: string, namespace = 'system'): Promise<void> {
   const { node, session, ctx } = machine;
   const over = new AbortController();
@@ -54,7 +57,7 @@ export async function pullImage(machine: Machine, image: string, namespace = 'sy
     onTimeout: () => {
       const message = `${node.name} has downloaded nothing of ${image} for ${LONGEST_STANDSTILL / 60} minutes.${interruption}`;
       const fix = `find out why: talosctl -n ${node.address} logs machined`;
-      throw new PreconditionFailed({ message, remedy: { fix } });
+      throw refusal('step-timed-out', { ...aboutNode(node.name), message, remedy: { fix } });
     },
   });
   try {

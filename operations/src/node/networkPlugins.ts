@@ -29,7 +29,7 @@ export function pluginStarts(node: string, pods: readonly Pod[]): Record<string,
 /**
  * Waits until the DaemonSets that install network plugins run on a cordoned node. A node is Ready with the first of them,
  * and a pod that starts before the others stays without its second interface or its proxy. Other DaemonSets are awaited
- * after the uncordon, because they may need a pod that only this node can run. @throws PreconditionFailed.
+ * after the uncordon, because they may need a pod that only this node can run. @throws Refusal.
  */
 export async function waitForNetworkPlugins(step: Step): Promise<void> {
   const { node, settings, session } = step;

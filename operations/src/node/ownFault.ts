@@ -1,8 +1,9 @@
 import { TalosError } from '../clients/talos.js';
 import { isOutside, readUnmetCondition } from '../diagnosis/unmetCondition.js';
 import { recordProgress } from '../lease/rolloutLease.js';
-import { onError, PreconditionFailed } from '../runtime/errors.js';
-import { FIX, type NextAction } from '../runtime/findings/remedy.js';
+import { onError } from '../runtime/errors.js';
+import { Refusal } from '../runtime/findings/refusal.js';
+import { FIX, type Afterwards } from '../runtime/findings/remedy.js';
 import { WaitTimeout } from '../runtime/time/waiting.js';
 import { type Step, waitFor } from '../step/step.js';
 
@@ -15,22 +16,16 @@ import { type Step, waitFor } from '../step/step.js';
  * Call when a changed node has failed. Records that in the lease as its fault, which allows a rollback, unless something
  * outside the node explains it. @returns the failure, with that explanation or with the advice to roll back.
  */
-export async function blame(
-  step: Step,
-  failure: PreconditionFailed,
-  fault = failure.found,
-): Promise<PreconditionFailed> {
-  const { reason, expected, found, remedy = { fix: FIX } } = failure;
+export async function blame(step: Step, failure: Refusal, fault = failure.reason): Promise<Refusal> {
+  const { findings, afterwards } = failure.orAdvising({ fix: FIX });
   const outside = await findOutsideCause(step, fault);
   if (outside === undefined) await recordProgress(step, { fault });
-  const advice: NextAction =
+  const advice: Afterwards =
     outside === undefined ? { or: 'roll back' } : { or: undefined, note: 'A rollback would not help' };
-  return new PreconditionFailed({
-    expected,
-    found,
-    message: outside === undefined ? reason : `${reason} ${outside}`,
-    remedy: typeof remedy === 'string' ? remedy : { ...remedy, ...advice },
-  });
+  const explained = findings.map((one) =>
+    outside === undefined ? one : { ...one, message: `${one.message} ${outside}` },
+  );
+  return new Refusal(explained, afterwards && { ...afterwards, ...advice });
 }
 
 /** @returns in sentences, what outside the node explains its failure. Undefined: nothing does. */

@@ -10,11 +10,15 @@ import {
 } from '../clients/talosWrites.js';
 import { realClock } from '../runtime/time/clock.js';
 import type { Clock, NodeTarget } from '../runtime/contract/contract.js';
-import { onError, PreconditionFailed } from '../runtime/errors.js';
+import { onError } from '../runtime/errors.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { until } from '../runtime/time/waiting.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import type { Step } from '../step/step.js';
 import { readNode } from './cordon.js';
+
+const refusal = refusalsAbout('node');
 
 /* The moments at which a machine proves who it is, ahead of the write that needs it. */
 
@@ -112,7 +116,7 @@ export function machineOfNode({ metadata, status }: Node, address: string): Node
 
 /**
  * Call before the first check of a node that is about to be changed: what another machine answers says nothing about its data.
- * A machine that does not answer may still be replaced. @throws PreconditionFailed.
+ * A machine that does not answer may still be replaced. @throws Refusal.
  */
 export async function refuseOtherMachineAtAddress(step: Step): Promise<void> {
   const { session, node } = step;
@@ -128,7 +132,8 @@ export async function refuseOtherMachineAtAddress(step: Step): Promise<void> {
     if (error instanceof TalosError) return;
     if (!(error instanceof NotAtItsAddress) || error.uuid !== registered || node.metal) throw error;
     // Only a new start of a VM gives it the UUID that Proxmox shows.
-    throw new PreconditionFailed({
+    throw refusal('vm-uuid-changed', {
+      ...aboutNode(node.name),
       message: `The machine that runs as ${node.name} has the UUID ${registered} instead of ${node.uuid}.`,
       remedy: {
         fix: `if a copy of its VM runs, stop that. Otherwise restart its VM, on its host: qm reboot ${node.vmId}`,
@@ -149,5 +154,8 @@ export async function refuseMovedMachine(step: Step): Promise<void> {
   // Its kubelet may always use another network.
   const links = await session.talos.specs(reported, 'addresses').catch(() => []);
   if (links.length > 0 && !links.some(({ address }) => String(address).startsWith(`${node.address}/`)))
-    throw new NotAtItsAddress(`${node.name} has booted with the address ${reported} instead of ${node.address}.`);
+    throw new NotAtItsAddress(
+      node.name,
+      `${node.name} has booted with the address ${reported} instead of ${node.address}.`,
+    );
 }

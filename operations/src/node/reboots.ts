@@ -1,7 +1,8 @@
 import { TalosError, type RebootMode } from '../clients/talos.js';
 import { proveMachine, writeTo } from '../clients/talosWrites.js';
 import type { Settings } from '../runtime/contract/contract.js';
-import { onError, PreconditionFailed } from '../runtime/errors.js';
+import { onError } from '../runtime/errors.js';
+import { Refusal } from '../runtime/findings/refusal.js';
 import { notResponding, type PollResult } from '../runtime/time/waiting.js';
 import { expectWithin, waitFor, type Step } from '../step/step.js';
 import { fenced } from '../lease/rolloutLease.js';
@@ -111,7 +112,7 @@ async function awaitBoot(step: Step, before: string): Promise<void> {
     timeout: settings.nodeReadyTimeout,
     look: () => look().catch(whileTalosIsUnreachable),
   }).catch(async (error: unknown) => {
-    if (error instanceof PreconditionFailed) await refuseMovedMachine(step);
+    if (error instanceof Refusal) await refuseMovedMachine(step);
     throw error;
   });
 }

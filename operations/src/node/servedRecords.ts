@@ -51,7 +51,7 @@ export async function readServed(step: Step, node: Node, pods: Pod[]): Promise<S
   };
 }
 
-/** @throws PreconditionFailed if something stays missing. */
+/** @throws Refusal if something stays missing. */
 async function waitedForEarlier(step: Step, node: Node): Promise<boolean> {
   const { settings } = step;
   let missing = await reviewEarlier(step, node);

@@ -1,12 +1,16 @@
 import { KubernetesError, KubernetesUnreachable } from '../clients/kubernetes.js';
 import { holds } from '../clients/kubernetesObjects.js';
 import { findNodeVm } from '../deletion/nodeVm.js';
-import { messageOf, PreconditionFailed } from '../runtime/errors.js';
+import { messageOf } from '../runtime/errors.js';
 import { howToAccept, proxOps } from '../runtime/findings/remedy.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import type { Step } from '../step/step.js';
 import { isAcceptedMissing, subjectOn } from '../workloads/accepted.js';
 import { readNode } from './cordon.js';
 import { ownRecord } from '../lease/rolloutLease.js';
+
+const refusal = refusalsAbout('reachability');
 
 /*
  * A read that fails says nothing about a machine. But a dead machine must remain replaceable. So a decision does without
@@ -30,7 +34,7 @@ export function withRetry<T>(read: () => Promise<T>): Promise<T> {
 
 /**
  * @param question completes "did not say". @returns undefined only for a machine that is down.
- * @throws PreconditionFailed if any other machine does not answer.
+ * @throws Refusal if any other machine does not answer.
  */
 export async function unlessDown<T>(
   { name, isDown }: AskedMachine,
@@ -43,11 +47,13 @@ export async function unlessDown<T>(
     if (await isDown().catch(() => false)) return undefined;
     // Some reads also ask Kubernetes. Its failure is no reason to give up the machine.
     if (error instanceof KubernetesUnreachable || error instanceof KubernetesError)
-      throw new PreconditionFailed({
+      throw refusal('check-unanswered', {
+        ...aboutNode(name),
         message: `${name} cannot be changed now, because Kubernetes did not say ${question} (${error.message}).`,
         remedy: `find out why with ${proxOps('status')}`,
       });
-    throw new PreconditionFailed({
+    throw refusal('check-unanswered', {
+      ...aboutNode(name),
       message: `${name} is not known to be down, but its Talos API did not say ${question} (${messageOf(error)}).`,
       remedy: `try again when it answers. To treat the machine as dead: ${howToAccept([unreachableNodeSubject(name)])}`,
     });

@@ -1,4 +1,6 @@
-import { messageOf, StepError } from '../runtime/errors.js';
+import { messageOf } from '../runtime/errors.js';
+import { StepError } from '../runtime/findings/refusal.js';
+import { withNext } from '../runtime/findings/remedy.js';
 import {
   decideRecovery,
   notRolledBack,
@@ -236,8 +238,7 @@ function stoppedStep(error: unknown): StepError | undefined {
 /** A step does not know whether the node has a previous release, or is being rolled back already. */
 function withoutRollbackAdvice(error: unknown): unknown {
   const stopped = stoppedStep(error);
-  const next = stopped?.facts.next;
-  return typeof next === 'object' && next.or === 'roll back' ? stopped?.with({ or: undefined }) : error;
+  return stopped?.refusal.afterwards?.or === 'roll back' ? stopped.with({ or: undefined }) : error;
 }
 
 /** Without state and remedy, which the recovery makes outdated. */
@@ -248,5 +249,5 @@ function reasonOf(error: unknown): string {
 /** The node is in service, so there is nothing to resume or to abort. Its problem must still be fixed. */
 function afterRestore(error: unknown): string {
   const stopped = stoppedStep(error)?.with({ next: 'retry', which: '', or: undefined });
-  return stopped ? `${stopped.reason}\nNext: ${stopped.details.next}` : messageOf(error);
+  return stopped ? withNext(stopped.reason, stopped.advice) : messageOf(error);
 }

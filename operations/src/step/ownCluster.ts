@@ -3,8 +3,10 @@ import { isUuidOf } from '../clients/ownMachine.js';
 import { IDENTITY_VARIABLE } from '../clients/identity.js';
 import type { Session } from '../clients/session.js';
 import type { ClusterAccess } from '../runtime/contract/contract.js';
-import { PreconditionFailed } from '../runtime/errors.js';
+import { refusalsAbout, type Refusal } from '../runtime/findings/refusal.js';
 import type { Step } from './step.js';
+
+const refusal = refusalsAbout('reachability');
 
 /** Sessions whose Kubernetes API was verified to be this cluster's. */
 const known = new WeakSet<Session>();
@@ -12,7 +14,7 @@ const known = new WeakSet<Session>();
 /**
  * A kubeconfig from the environment may point to another cluster. A missing node there would look drained, and a node
  * with the same name would be drained by mistake. So before the first write, at least one control plane must have one
- * of our addresses, and the step's node must run on its planned machine. @throws PreconditionFailed.
+ * of our addresses, and the step's node must run on its planned machine. @throws Refusal.
  */
 export async function assertOwnCluster(step: Step): Promise<void> {
   const { session, node, inputs } = step;
@@ -25,7 +27,7 @@ export async function assertOwnCluster(step: Step): Promise<void> {
 }
 
 /**
- * All nodes of the API. @throws PreconditionFailed when the kubeconfig from the environment points to another cluster.
+ * All nodes of the API. @throws Refusal when the kubeconfig from the environment points to another cluster.
  */
 export async function ownNodes(session: Session, { controlPlanes }: ClusterAccess): Promise<Node[]> {
   const nodes = (await session.kubernetes.list<Node>('/api/v1/nodes')) ?? [];
@@ -37,10 +39,14 @@ export async function ownNodes(session: Session, { controlPlanes }: ClusterAcces
   throw otherCluster(`it has ${found}, but no control plane at ${controlPlanes.join(' or ')}`);
 }
 
-function otherCluster(evidence: string): PreconditionFailed {
+function otherCluster(evidence: string): Refusal {
   const remedy = {
     fix: `set ${IDENTITY_VARIABLE} to a kubeconfig of this cluster, or unset it`,
     next: 'retry',
   } as const;
-  return new PreconditionFailed({ message: `${IDENTITY_VARIABLE} points to another cluster: ${evidence}.`, remedy });
+  return refusal('other-authorities', {
+    object: IDENTITY_VARIABLE,
+    message: `${IDENTITY_VARIABLE} points to another cluster: ${evidence}.`,
+    remedy,
+  });
 }

@@ -1,8 +1,11 @@
-import { PreconditionFailed } from '../runtime/errors.js';
 import { allows, type Harm, NOTHING, type NodePermission } from '../runtime/contract/permission.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { type Environment, nodeInRun, runContext } from '../runtime/contract/runContext.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import type { Step } from './step.js';
+
+const refusal = refusalsAbout('node');
 
 export type HarmfulStep = Exclude<Harm, 'nothing'>;
 
@@ -18,11 +21,12 @@ export function permissionIn(env: Environment, node: string): NodePermission | u
   return runContext(env).isHeldToPlan ? (nodeInRun(node, env).permission ?? NOTHING) : undefined;
 }
 
-/** Call before the harm begins. @throws PreconditionFailed unless the confirmed plan allows it. */
+/** Call before the harm begins. @throws Refusal unless the confirmed plan allows it. */
 export function requirePermission(node: string, harm: HarmfulStep, permission: NodePermission | undefined): void {
   if (permission === undefined || allows(permission, harm)) return;
   const unplanned = harm === 'delete' ? 'delete that VM' : `${harm} it`;
-  throw new PreconditionFailed({
+  throw refusal('not-planned', {
+    ...aboutNode(node),
     message: `${node} ${SPARED[harm]}, because this run has not planned to ${unplanned} at this point.`,
     remedy: `see what differs now: ${proxOps('plan')}`,
   });

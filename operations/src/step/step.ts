@@ -13,15 +13,17 @@ import type {
 } from '../runtime/contract/contract.js';
 import { type Environment, runContext } from '../runtime/contract/runContext.js';
 import { realClock } from '../runtime/time/clock.js';
-import { PreconditionFailed } from '../runtime/errors.js';
+import { refusalsAbout, Refusal, type Remedy } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import { processLabel, type Processes, realProcesses } from '../runtime/processes/processes.js';
 import { type Detail, MARKS, type Report } from '../runtime/contract/progress.js';
 import { redactor } from '../runtime/redact.js';
 import { isStopping } from '../runtime/processes/stopNote.js';
 import { until, type WaitRequest, type WaitTimeout, type Watcher } from '../runtime/time/waiting.js';
-import type { Remedy } from '../runtime/findings/remedy.js';
 import { ended } from '../runtime/words.js';
 import type { CustodyKind } from '../runtime/contract/diskTerms.js';
+
+const refusal = refusalsAbout('node');
 
 /** External dependencies of a step. Tests replace them. */
 export interface StepDeps {
@@ -173,10 +175,10 @@ export async function waitFor<T>(step: Step, options: WaitOptions<T>): Promise<T
 /** Seconds that storage still gets after Ctrl-C. Often that is enough to finish the node. */
 const AFTER_CTRL_C = 120;
 
-export class StoppedWaiting extends PreconditionFailed {}
+export class StoppedWaiting extends Refusal {}
 
 /** @returns a function to call while storage is awaited. It answers Ctrl-C at once, and throws StoppedWaiting soon after. */
-export function afterCtrlC({ ctx: { clock, runId }, deps, report }: Step): (waiting: string) => void {
+export function afterCtrlC({ node, ctx: { clock, runId }, deps, report }: Step): (waiting: string) => void {
   let end: number | undefined;
   return (waiting) => {
     if (end === undefined && deps.isStopping?.(runId)) {
@@ -186,7 +188,8 @@ export function afterCtrlC({ ctx: { clock, runId }, deps, report }: Step): (wait
     if (end === undefined || clock.elapsed() < end) return;
     const fix = 'wait until the storage has finished, which it does without prox-ops';
     const message = `The storage did not finish within ${AFTER_CTRL_C} s after Ctrl-C: ${ended(waiting)}`;
-    throw new StoppedWaiting({ message, remedy: { fix } });
+    const { findings, afterwards } = refusal('step-timed-out', { ...aboutNode(node.name), message, remedy: { fix } });
+    throw new StoppedWaiting(findings, afterwards);
   };
 }
 
@@ -199,11 +202,15 @@ export interface TimedWait<T> extends WaitOptions<T> {
   remedy?: () => Remedy;
 }
 
-/** Like `waitFor`. @throws PreconditionFailed after the timeout. */
+/** Like `waitFor`. @throws Refusal after the timeout. */
 export function expectWithin<T>(step: Step, { failure, setting, remedy, ...options }: TimedWait<T>): Promise<T> {
   const onTimeout = ({ seconds, waiting }: WaitTimeout): never => {
     const limit = setting === undefined ? `${seconds} s` : `${seconds} s (${setting})`;
-    throw new PreconditionFailed({ message: `${failure} within ${limit}: ${ended(waiting)}`, remedy: remedy?.() });
+    throw refusal('step-timed-out', {
+      ...aboutNode(step.node.name),
+      message: `${failure} within ${limit}: ${ended(waiting)}`,
+      remedy: remedy?.(),
+    });
   };
   return waitFor(step, { ...options, onTimeout });
 }

@@ -1,7 +1,9 @@
 import { KubernetesError, KubernetesUnreachable } from '../clients/kubernetes.js';
 import { ProxmoxError } from '../clients/proxmox/client.js';
 import { TalosError } from '../clients/talos.js';
-import { messageOf, PreconditionFailed, StepError } from '../runtime/errors.js';
+import { LeaseLost, messageOf } from '../runtime/errors.js';
+import { StepError, Refusal, refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import { LinstorError } from '../systems/linstor/client/client.js';
 import type { Step } from './step.js';
 import { type NextAction, proxOps, runningCommand } from '../runtime/findings/remedy.js';
@@ -12,35 +14,59 @@ import { ended } from '../runtime/words.js';
  * @param state after the undo. @param usual the remedy, if the error has none.
  */
 export function stepError(step: Step, error: unknown, state: string, usual: NextAction): StepError {
-  const stop = error instanceof PreconditionFailed ? error : undefined;
   const { ctx, node } = step;
   const name = ctx.host === undefined ? ctx.command : 'host drain';
   const command = { ...runningCommand(step.deps.env), ...(name && { name }) };
   // A step uses the API token of the last update.
   if (error instanceof ProxmoxError && error.status === 401)
     usual = { ...usual, fix: `store the current API token: ${proxOps('up', command)}` };
-  const { expected = expectedOf(error), found = messageOf(error), remedy: next = usual } = stop ?? {};
-  const message = stop?.reason ?? sentenceOf(error);
+  const { findings, afterwards } = refusalIn(error, node.name).orAdvising(usual);
   const clean = (_key: string, value: unknown): unknown => (typeof value === 'string' ? step.redact(value) : value);
-  const facts = JSON.parse(JSON.stringify({ expected, found, message, state, next }), clean) as StepError['facts'];
-  return new StepError(node.name, step.name, facts, command);
+  const data: StepErrorData = { node: node.name, step: step.name, findings, afterwards, state, command };
+  return fromData(JSON.parse(JSON.stringify(data), clean) as StepErrorData);
+}
+
+type StepErrorData = Pick<StepError, 'node' | 'step' | 'state' | 'command'> & Pick<Refusal, 'findings' | 'afterwards'>;
+
+function fromData({ node, step, findings, afterwards, state, command }: StepErrorData): StepError {
+  return new StepError(node, step, new Refusal(findings, afterwards), state, command);
 }
 
 const DATA = '\nprox-ops-error ';
 
 /** The engine passes on only the message of an error. For the driver, its last line has the error as JSON. */
-export function messageWithData({ message, node, step, facts, command }: StepError): string {
-  return command.name === undefined ? message : message + DATA + JSON.stringify([node, step, facts, command]);
+export function messageWithData({ message, node, step, refusal, state, command }: StepError): string {
+  const data: StepErrorData = {
+    node,
+    step,
+    findings: refusal.findings,
+    afterwards: refusal.afterwards,
+    state,
+    command,
+  };
+  return command.name === undefined ? message : message + DATA + JSON.stringify(data);
 }
 
 /** The reverse, for any error message of the engine. */
 export function splitData(text: string): { message: string; stopped?: StepError } {
   const [message = '', data = ''] = text.split(DATA);
   try {
-    return { message, stopped: new StepError(...(JSON.parse(data) as ConstructorParameters<typeof StepError>)) };
+    return { message, stopped: fromData(JSON.parse(data) as StepErrorData) };
   } catch {
     return { message };
   }
+}
+
+/** A request that has failed is a finding, too. */
+function refusalIn(error: unknown, node: string): Refusal {
+  if (error instanceof Refusal) return error;
+  const details = { ...aboutNode(node), message: sentenceOf(error) };
+  if (error instanceof LeaseLost) return refusalsAbout('lock')('lease-held', details);
+  const isUnanswered =
+    error instanceof KubernetesUnreachable || (error instanceof ProxmoxError && error.status === undefined);
+  return isUnanswered
+    ? refusalsAbout('reachability')('unreachable', details)
+    : refusalsAbout('node')('step-failed', details);
 }
 
 /** Clients name only the request and its answer. */
@@ -52,12 +78,4 @@ function sentenceOf(error: unknown): string {
   if (error instanceof TalosError) return `A request to Talos failed (${text}).`;
   if (error instanceof LinstorError) return `LINSTOR refused a request (${text}).`;
   return ended(text);
-}
-
-function expectedOf(error: unknown): string {
-  if (error instanceof KubernetesUnreachable) return 'an answer from the Kubernetes API';
-  if (error instanceof ProxmoxError) return 'an answer from Proxmox';
-  if (error instanceof TalosError) return 'an answer from the Talos API';
-  if (error instanceof LinstorError) return 'LINSTOR to accept the request';
-  return 'the step to finish';
 }

@@ -14,10 +14,11 @@ import {
 } from '../dataDisk/handOver.js';
 import { attachedVolume, type DataDiskOrder } from '../dataDisk/holder.js';
 import { checkSaving, readDataDisks, refuseOwnedDisk, saveDataDisks } from '../dataDisk/ownedDisk.js';
-import { onError, PreconditionFailed } from '../runtime/errors.js';
+import { onError } from '../runtime/errors.js';
+import { refusalsAbout, refuseBlockers, Refusal } from '../runtime/findings/refusal.js';
+import { aboutVm, aboutNode } from '../runtime/findings/subject.js';
 import { notResponding, type PollResult, type WaitTimeout } from '../runtime/time/waiting.js';
 import { waitFor, type Step } from '../step/step.js';
-import { refuseBlockers } from '../runtime/findings/finding.js';
 import { unopenableVolumes } from '../dataDisk/keys.js';
 import { describeMissing, missingVolumes, mountPointOf, type SeenDisk } from '../storage/dataDisk.js';
 import { readNode } from '../node/cordon.js';
@@ -31,6 +32,8 @@ import { askedMachineOfStep, unlessDown } from '../node/unlessDown.js';
 import { recordedCustody } from '../dataDisk/custody.js';
 import { provideDataDisk } from '../dataDisk/provide.js';
 
+const refusal = refusalsAbout('storage');
+
 /** Seconds for Talos to find a disk after it has booted, and to mount the volumes on it. */
 const FOUND_WITHIN = 120;
 /** The same once the node is Ready. */
@@ -38,7 +41,7 @@ const MOUNTED_WITHIN = 20;
 
 /**
  * Asks Proxmox whether the VM really uses the disk that its next VM gets. The stack file may have added that disk only now:
- * then the node's data is on other disks, and nothing is kept. @throws PreconditionFailed if another VM uses the disk.
+ * then the node's data is on other disks, and nothing is kept. @throws Refusal if another VM uses the disk.
  */
 export async function readStepCustody(step: Step): Promise<Pick<Step, 'custody'>> {
   const { node, session } = step;
@@ -49,7 +52,7 @@ export async function readStepCustody(step: Step): Promise<Pick<Step, 'custody'>
 }
 
 /**
- * Changes nothing. @throws PreconditionFailed if the disk would not outlive the VM, or a detached disk would be deleted with
+ * Changes nothing. @throws Refusal if the disk would not outlive the VM, or a detached disk would be deleted with
  * it. Nothing was drained for it then.
  */
 export async function checkDataDisk(step: Step): Promise<void> {
@@ -63,7 +66,7 @@ export async function checkDataDisk(step: Step): Promise<void> {
 
 /**
  * A dead machine cannot be asked, and must remain replaceable. For it, only the rules of the stack file apply.
- * @throws PreconditionFailed if the next machine could not open a volume on the data disk.
+ * @throws Refusal if the next machine could not open a volume on the data disk.
  */
 export async function checkKeys(step: Step): Promise<void> {
   const { node, ctx } = step;
@@ -108,7 +111,7 @@ export async function protectDataDisks(step: Step): Promise<void> {
   if (recordedCustody(step.node) !== 'held') return;
   for (const disk of eachDisk(userOf(step, step.node)))
     await protectDisk(step.session.proxmox.writer, disk, step.report).catch(
-      onError([PreconditionFailed], ({ message }) => step.report(`its data disk is not protected: ${message}`)),
+      onError([Refusal], ({ message }) => step.report(`its data disk is not protected: ${message}`)),
     );
 }
 
@@ -120,7 +123,7 @@ export async function noteShutdown(step: Step): Promise<void> {
 
 /**
  * The last action before the VM is deleted. @returns whether it has shut the VM down.
- * @throws PreconditionFailed if a disk that should stay would be lost.
+ * @throws Refusal if a disk that should stay would be lost.
  */
 export async function releaseDataDisk(step: Step): Promise<boolean> {
   const { writer } = step.session.proxmox;
@@ -156,7 +159,8 @@ export async function restoreDataDisk(step: Step, { dataDisk, leavesDisk }: Node
     const { name, vmId } = step.node;
     const stranger = await step.session.proxmox.vm(vmId);
     const taken = stranger ? ` VM ${vmId} is now ${stranger.name}, another machine.` : '';
-    throw new PreconditionFailed({
+    throw refusal('vm-missing-in-place', {
+      ...aboutVm(vmId),
       message: `${name} cannot get its data disk back, because its VM ${vmId} no longer exists.${taken}`,
     });
   }
@@ -181,7 +185,7 @@ function isBoot({ status }: Node, dataDisk: NodeInProgress['dataDisk']): boolean
 /**
  * Call before the node gets pods again: without the data, they would start with empty directories on the system disk.
  * @param boots its VM was off, so Kubernetes still shows the boot before.
- * @throws PreconditionFailed if the disk is missing, or has other contents than before the node left.
+ * @throws Refusal if the disk is missing, or has other contents than before the node left.
  */
 export async function waitForData(step: Step, boots: boolean): Promise<void> {
   const { dataDisk } = (await requireLease(step)).progress;
@@ -239,7 +243,7 @@ async function failWithoutData(step: Step, { waiting, seconds }: WaitTimeout): P
   if (metal) {
     const fix = `check its disks: talosctl -n ${address} get discoveredvolumes`;
     const message = `The data of ${name} was not found within ${seconds} s: ${ended(waiting)}`;
-    throw new PreconditionFailed({ message, remedy: { fix, note } });
+    throw refusal('data-disk-missing', { ...aboutNode(name), message, remedy: { fix, note } });
   }
   const disks = eachDisk(userOf(step, step.node));
   const volumes = await Promise.all(
@@ -248,5 +252,5 @@ async function failWithoutData(step: Step, { waiting, seconds }: WaitTimeout): P
   const place = `${named(disks.map(keyOf))} of VM ${vmId} (${volumes.join(', ')})`;
   const message = `The data of ${name} was not found on ${place} within ${seconds} s: ${ended(waiting)}`;
   const fix = `check the disk in Proxmox, and in Talos: talosctl -n ${address} get discoveredvolumes`;
-  throw new PreconditionFailed({ message, remedy: { fix, note } });
+  throw refusal('data-disk-missing', { ...aboutNode(name), message, remedy: { fix, note } });
 }

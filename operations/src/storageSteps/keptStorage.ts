@@ -1,7 +1,7 @@
 import { sumBy } from 'es-toolkit/math/sumBy';
 import { sum } from 'es-toolkit/math/sum';
 import { gib } from '../systems/linstor/placement.js';
-import { listed, PreconditionFailed } from '../runtime/errors.js';
+import { listed } from '../runtime/errors.js';
 import type { PollResult } from '../runtime/time/waiting.js';
 import type { Departure, StorageObstacle, Rebuild, StorageSystem } from '../storage/backend.js';
 import { readKeptPlaces, staysOnDataDisk, unconfirmedPlaces, type KeptPlaces } from '../storage/dataDisk.js';
@@ -12,10 +12,14 @@ import { otherMembersOut, recordProgress, requireLease } from '../lease/rolloutL
 import { holdSettings, keepHolding } from './storageSettings.js';
 import { storageNow, trustedStorage } from './stepStorage.js';
 import { counted, ended } from '../runtime/words.js';
-import { firstMessages } from '../runtime/findings/finding.js';
+import type { Finding } from '../runtime/findings/finding.js';
+import { refusalsAbout, refuseBlockers } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import { askedMachineOfStep, unlessDown } from '../node/unlessDown.js';
 import { readStepFate, stepKeepsDisk } from './stepFate.js';
 import { isKeptFate } from '../dataDisk/fate.js';
+
+const refusal = refusalsAbout('storage');
 
 /*
  * A node whose data disk outlives its VM takes its data with it: nothing is moved away. The storage systems must only do
@@ -84,7 +88,7 @@ function describeKept(system: StorageSystem, node: string, keeper: string): stri
 
 /**
  * Prepares the storage systems for some minutes without the node. @param waits false if it is already away: then its
- * volumes are as available as they will be. @throws PreconditionFailed, see `waitUntilDispensable`.
+ * volumes are as available as they will be. @throws Refusal, see `waitUntilDispensable`.
  */
 export async function prepareAbsence(step: Step, waits: boolean): Promise<void> {
   if (!stepKeepsDisk(step)) await forgetDataDisk(step);
@@ -107,7 +111,7 @@ async function forgetDataDisk(step: Step): Promise<void> {
 
 /**
  * Waits until every volume stays available without the node, except those that only this node has.
- * @throws PreconditionFailed when a volume would become unavailable, or when nothing advances for a long time.
+ * @throws Refusal when a volume would become unavailable, or when nothing advances for a long time.
  */
 export async function waitUntilDispensable(step: Step, drained: boolean): Promise<void> {
   const others = await otherMembersOut(step);
@@ -144,11 +148,10 @@ function waitForObstacles(step: Step, find: (systems: StorageSystem[]) => Storag
     const { systems } = await trustedStorage(step);
     const obstacles = find(systems);
     const lasting = obstacles.filter(({ temporary }) => !temporary);
-    if (lasting.length > 0)
-      throw new PreconditionFailed({
-        message: firstMessages(lasting.map(({ message }) => message)).join(' '),
-        remedy: { fix: [...new Set(lasting.flatMap(({ next }) => next?.text ?? []))].join('\n') },
-      });
+    refuseBlockers(
+      lasting.map((one): Finding => ({ severity: 'blocker', topic: 'storage', ...one })),
+      { next: 'resume' },
+    );
     return [obstacles.map(({ object, message, found = message }) => `${object}: ${found}`), systems];
   });
 }
@@ -196,7 +199,7 @@ class CopiedBytes {
 
 /**
  * Storage that makes no progress for linstorSettleTimeout does not recover without help.
- * @param look returns what is open, as text, and the systems that work on it. @throws PreconditionFailed after that time.
+ * @param look returns what is open, as text, and the systems that work on it. @throws Refusal after that time.
  */
 function waitWhileMoving(
   step: Step,
@@ -219,7 +222,7 @@ function waitWhileMoving(
       const next = { fix: 'repair the storage system', note: 'A rollback of the node does not help' };
       const setting = step.session.linstor ? ' (linstor.settleTimeout)' : '';
       const message = `${failure}, and the storage has made no progress for ${seconds} s${setting}: ${ended(waiting)}`;
-      throw new PreconditionFailed({ message, remedy: next });
+      throw refusal('step-timed-out', { ...aboutNode(step.node.name), message, remedy: next });
     },
   });
 }

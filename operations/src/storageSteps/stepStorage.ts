@@ -1,5 +1,5 @@
 import type { Step } from '../step/step.js';
-import { refuseBlockers } from '../runtime/findings/finding.js';
+import { refuseBlockers } from '../runtime/findings/refusal.js';
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
 import { viewFor } from '../systems/linstor/steps/guard.js';
 import { ClusterView } from '../cluster/view.js';
@@ -14,7 +14,7 @@ export function storageNow(step: Step): Promise<StorageSnapshot> {
   return storageIn(step, ClusterView.of(step));
 }
 
-/** The same for a node that leaves. @throws PreconditionFailed if the answers of a system cannot be trusted. */
+/** The same for a node that leaves. @throws Refusal if the answers of a system cannot be trusted. */
 export async function trustedStorage(step: Step): Promise<StorageSnapshot> {
   const storage = await storageNow(step);
   refuseBlockers(storage.systems.flatMap((system) => system.doubts?.(step.node, step.settings) ?? []));

@@ -1,4 +1,3 @@
-import { PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step/step.js';
 import { acceptedBy, isLossAccepted, lossNameOf, withIdsOfGoneVm } from '../storage/acceptance.js';
 import type { LastCopy } from '../storage/backend.js';
@@ -8,15 +7,18 @@ import { keptPlacesOf, keptSystems } from './keptStorage.js';
 import { stepKeepsDisk } from './stepFate.js';
 import { otherMembersOut, recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { batchOf } from '../step/batch.js';
-import { refuseBlockers } from '../runtime/findings/finding.js';
+import { refusalsAbout, refuseBlockers } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import { refuseLosses } from '../runtime/findings/loss.js';
 import { isBound } from '../runtime/findings/lossNames.js';
 import { named } from '../runtime/words.js';
 import { lossFindings } from '../preflight/rules/storage/losses.js';
 
+const refusal = refusalsAbout('storage');
+
 /**
  * Data on the node's own disks is deleted with its VM, except that on a kept data disk.
- * @throws PreconditionFailed with every volume whose last copy would be lost, unless the stack file accepts that.
+ * @throws Refusal with every volume whose last copy would be lost, unless the stack file accepts that.
  */
 export async function refuseLastCopies(step: Step, storage: StorageSnapshot): Promise<void> {
   const { settings, node } = step;
@@ -54,7 +56,7 @@ async function recordGivenUpMachine(step: Step, lost: readonly LastCopy[]): Prom
 
 /**
  * Usually the evacuation has already moved everything. But a rollback after a failed join runs no evacuation, and
- * replicas may have been moved back to the node. @throws PreconditionFailed to keep them from being deleted.
+ * replicas may have been moved back to the node. @throws Refusal to keep them from being deleted.
  */
 export async function assertEvacuated(step: Step, { systems, cluster }: StorageSnapshot): Promise<void> {
   const { name: node } = step.node;
@@ -67,7 +69,11 @@ export async function assertEvacuated(step: Step, { systems, cluster }: StorageS
     const left = system.evacuation.left(node, step.settings);
     const which = 'finishes the join, after which the node can be evacuated and replaced';
     if (left.length > 0)
-      throw new PreconditionFailed({ message: `${node} still has a replica of ${named(left)}.`, remedy: { which } });
+      throw refusal('last-copy', {
+        ...aboutNode(node),
+        message: `${node} still has a replica of ${named(left)}.`,
+        remedy: { which },
+      });
   }
 }
 

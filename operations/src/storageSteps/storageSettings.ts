@@ -1,9 +1,11 @@
 import { storeOf } from '../storage/guard.js';
 import type { HeldSetting, Setting } from '../storage/backend.js';
-import { PreconditionFailed } from '../runtime/errors.js';
 import type { Step } from '../step/step.js';
 import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { counted } from '../runtime/words.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+
+const refusal = refusalsAbout('storage');
 
 /**
  * Changes the settings with which storage systems would copy or delete data while the node is away. Their old values are
@@ -49,7 +51,8 @@ async function change(step: Step, setting: HeldSetting, value: string | null): P
   const now = await readSetting(step.session, setting);
   if (now === undefined || equal(now, value)) return;
   const { system, object, key } = setting;
-  throw new PreconditionFailed({
+  throw refusal('step-failed', {
+    object,
     message: `${system} did not keep a setting: ${key} of ${object} has ${now ?? 'no value'} instead of ${value ?? 'no value'}.`,
     remedy: { fix: 'find out what sets it back, for example a GitOps tool' },
   });

@@ -3,9 +3,13 @@ import { outwaitVmLock } from '../clients/proxmox/locks.js';
 import type { Talos } from '../clients/talos.js';
 import { forgetProof, proveMachine, type TalosWriter, writeTo } from '../clients/talosWrites.js';
 import type { Clock, NodeTarget } from '../runtime/contract/contract.js';
-import { LeaseLost, messageOf, PreconditionFailed, onError } from '../runtime/errors.js';
+import { LeaseLost, messageOf, onError } from '../runtime/errors.js';
+import { refusalsAbout, type Refusal } from '../runtime/findings/refusal.js';
+import { aboutNode, aboutVm } from '../runtime/findings/subject.js';
 import { ended } from '../runtime/words.js';
 import { whyNotOurs } from '../deletion/identity.js';
+
+const refusal = refusalsAbout('proxmox');
 
 /** Milliseconds between two checks. */
 const LOOK_EVERY = 2_000;
@@ -34,7 +38,7 @@ export interface Power {
 
 /**
  * Starts the node's VM, unless it runs. Waits for a lock on it. Proxmox passes the start on to its HA manager.
- * @throws PreconditionFailed.
+ * @throws Refusal.
  */
 export async function powerOn(power: Power, proxmox: Proxmox): Promise<void> {
   const { node, talos, clock, report, write } = power;
@@ -62,7 +66,7 @@ export async function powerOn(power: Power, proxmox: Proxmox): Promise<void> {
  * Shuts the machine down without Talos' own drain, which waits for budgets and for an API that may be gone. Works with
  * only one of Talos and Proxmox. Safe to repeat.
  * @param deadline on `clock.elapsed()`. Then Proxmox cuts the power. A wait for a lock on the VM postpones it.
- * @throws PreconditionFailed if it may still run.
+ * @throws Refusal if it may still run.
  */
 export async function powerOff(given: Power, deadline: number): Promise<void> {
   const power = given.node.metal ? { ...given, proxmox: undefined } : given;
@@ -135,9 +139,10 @@ class StoppingMachine {
     throw this.failure();
   }
 
-  failure(): PreconditionFailed {
+  failure(): Refusal {
     const troubles = [...this.troubles.values()].join('; ');
-    return new PreconditionFailed({
+    return refusal('machine-still-runs', {
+      ...aboutNode(this.power.node.name),
       message: troubles ? `Its machine may still run: ${ended(troubles)}` : 'Its machine still runs.',
     });
   }
@@ -185,14 +190,15 @@ class StoppingMachine {
   }
 }
 
-/** The node's VM, on whatever host it is now. @throws PreconditionFailed if another machine has its id. */
+/** The node's VM, on whatever host it is now. @throws Refusal if another machine has its id. */
 async function ownVm({ name, vmId, uuid }: NodeTarget, proxmox: Proxmox): Promise<{ host: string; path: string }> {
   const vm = await proxmox.vm(vmId);
-  if (!vm) throw new PreconditionFailed({ message: `VM ${vmId} of ${name} does not exist.` });
+  if (!vm) throw refusal('vm-missing-in-place', { ...aboutVm(vmId), message: `VM ${vmId} of ${name} does not exist.` });
   // A VM that was renamed is still the node's machine, and must stop when the power fails.
   const [stranger] = whyNotOurs({ kind: 'node', vmId, uuid }, { smbios1: `uuid=${vm.uuid}` });
   if (!stranger) return { host: vm.host, path: `/nodes/${vm.host}/qemu/${vmId}` };
-  throw new PreconditionFailed({
+  throw refusal('vm-id-reused', {
+    ...aboutVm(vmId),
     message: `VM ${vmId} (${vm.name}) is another machine than ${name}: ${stranger.because}.`,
   });
 }
@@ -206,7 +212,10 @@ async function expectVm(
   const end = clock.elapsed() + SWITCHES_WITHIN;
   while ((await proxmox.isOff(vmId)) !== (state === 'stopped')) {
     if (clock.elapsed() >= end)
-      throw new PreconditionFailed({ message: `VM ${vmId} was not ${state} within ${SWITCHES_WITHIN / 1000} s.` });
+      throw refusal('step-timed-out', {
+        ...aboutVm(vmId),
+        message: `VM ${vmId} was not ${state} within ${SWITCHES_WITHIN / 1000} s.`,
+      });
     await clock.delay(LOOK_EVERY);
   }
 }

@@ -5,13 +5,15 @@ import { isSameAccessEntry, type Memberships, type VmMemberships } from '../clie
 import type { Clock } from '../runtime/contract/contract.js';
 import type { Step } from '../step/step.js';
 import { fenced, requireLease, recordProgress } from '../lease/rolloutLease.js';
-import { messageOf, onError, PreconditionFailed } from '../runtime/errors.js';
+import { messageOf, onError } from '../runtime/errors.js';
 import { LEFT_TO_DO } from '../runtime/findings/leftToDo.js';
 import { until, type PollResult } from '../runtime/time/waiting.js';
 import { restoreNotes } from './notes.js';
 import { followId } from './otherId.js';
 import { plannedVm } from './plannedVm.js';
 import { retry } from '../runtime/time/retry.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutVm } from '../runtime/findings/subject.js';
 
 /** Seconds. The HA manager reads its configuration every 10 s. */
 const HA_LETS_GO = 120;
@@ -47,7 +49,7 @@ export async function endMemberships(step: Step): Promise<boolean> {
 
 /**
  * Call after `end`. Otherwise the HA manager would restart the VM while it is being deleted, or Proxmox would refuse to
- * delete it. @throws PreconditionFailed.
+ * delete it. @throws Refusal.
  */
 export async function waitUntilReleased(
   memberships: VmMemberships,
@@ -65,7 +67,11 @@ export async function waitUntilReleased(
       onWaiting: (text) => report(`waiting: ${text}`),
       onTimeout: ({ waiting }) => {
         const message = `VM ${vmId} cannot be deleted yet, because ${waiting} after ${seconds} s.`;
-        throw new PreconditionFailed({ message, remedy: { fix: next, next: 'retry' } });
+        throw refusalsAbout('proxmox')('step-timed-out', {
+          ...aboutVm(vmId),
+          message,
+          remedy: { fix: next, next: 'retry' },
+        });
       },
     });
   if (ha)

@@ -3,8 +3,9 @@ import { readHaRules } from '../clients/proxmox/haRules.js';
 import { type BackupJob, readBackupJobs } from '../clients/proxmox/memberships.js';
 import { ProxmoxError } from '../clients/proxmox/request.js';
 import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
-import { messageOf, onError, PreconditionFailed } from '../runtime/errors.js';
+import { messageOf, onError } from '../runtime/errors.js';
 import { LEFT_TO_DO } from '../runtime/findings/leftToDo.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
 import type { Step } from '../step/step.js';
 
 /*
@@ -15,7 +16,7 @@ import type { Step } from '../step/step.js';
 /**
  * Call before a node leaves. Safe to repeat.
  * @param isLastChance no step may run between the deletion of this VM and the next one, whose id may still be edited.
- * @throws PreconditionFailed if a backup job would miss the next VM.
+ * @throws Refusal if a backup job would miss the next VM.
  */
 export async function announceNextId(step: Step, isLastChance = false): Promise<void> {
   const { node, ctx, session } = step;
@@ -27,10 +28,11 @@ export async function announceNextId(step: Step, isLastChance = false): Promise<
   if (next === node.vmId) return;
   for (const job of await readBackupJobs(session.proxmox.writer, vmIds)) {
     if (job.vmIds.includes(next)) continue;
-    const refusal = await setIds(step, job, [...job.vmIds, next]);
-    if (refusal === undefined) continue;
-    throw new PreconditionFailed({
-      message: `${node.name} would lose its backups, because the backup job ${job.id} names VM ${node.vmId}, and Proxmox has refused to add VM ${next} (${refusal}).`,
+    const answer = await setIds(step, job, [...job.vmIds, next]);
+    if (answer === undefined) continue;
+    throw refusalsAbout('proxmox')('privileges-missing', {
+      object: `backup job ${job.id}`,
+      message: `${node.name} would lose its backups, because the backup job ${job.id} names VM ${node.vmId}, and Proxmox has refused to add VM ${next} (${answer}).`,
       remedy: { fix: `on a Proxmox host: ${settingIds(job, [...job.vmIds, next])}` },
     });
   }

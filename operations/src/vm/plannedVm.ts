@@ -2,12 +2,16 @@ import type { Node } from '../clients/kubernetesObjects.js';
 import { isUuidOf } from '../clients/ownMachine.js';
 import type { ProxmoxVm } from '../clients/proxmox/client.js';
 import { isUnreachable } from '../cluster/unreachableNodes.js';
-import { PreconditionFailed } from '../runtime/errors.js';
+import { refusalsAbout, type Refusal } from '../runtime/findings/refusal.js';
+import { aboutHost, aboutVm, aboutNode } from '../runtime/findings/subject.js';
+import { runOn } from '../runtime/findings/ways.js';
 import { DEAD_HOST } from '../runtime/findings/runbooks.js';
 import { shellWord } from '../runtime/shellWord.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import type { Step } from '../step/step.js';
 import { findNodeVm, mismatchesOf, type NodeVm } from '../deletion/nodeVm.js';
+
+const refusal = refusalsAbout('proxmox');
 
 export const OTHER_MACHINE = { fix: 'find out whose machine it is', or: 'abort' } as const;
 
@@ -16,7 +20,7 @@ export function vmOfStep({ session, node, inputs }: Step): Promise<NodeVm | unde
   return findNodeVm(session.proxmox, node, inputs.access.owner);
 }
 
-/** @returns false if the node has no VM, or no longer. @throws PreconditionFailed if it was moved, or may be another machine. */
+/** @returns false if the node has no VM, or no longer. @throws Refusal if it was moved, or may be another machine. */
 export async function plannedVm(step: Step): Promise<boolean> {
   if (step.node.metal) return false;
   const { proxmox } = step.session;
@@ -26,7 +30,8 @@ export async function plannedVm(step: Step): Promise<boolean> {
   if (!vm) {
     // A VM that is not listed may still exist on a host that is offline.
     if ((await proxmox.hostState(host)) !== 'offline') return false;
-    throw new PreconditionFailed({
+    throw refusal('host-unavailable', {
+      ...aboutHost(host),
       message: `Proxmox cannot show whether VM ${vmId} still exists, because its host ${host} is offline.`,
       remedy: `start ${host}. If it never returns, see ${DEAD_HOST}`,
     });
@@ -34,7 +39,8 @@ export async function plannedVm(step: Step): Promise<boolean> {
 
   if (vm.mismatches.length > 0) throw otherMachine(step, vm);
   if (vm.host === host) return true;
-  throw new PreconditionFailed({
+  throw refusal('vm-moved', {
+    ...aboutVm(vmId),
     message: `VM ${vmId} (${name}) was moved from ${host} to ${vm.host}.`,
     remedy: { which: `finds the VM on ${vm.host}` },
   });
@@ -49,28 +55,30 @@ export async function plannedVmOrFreeId(step: Step): Promise<boolean> {
   throw otherMachine(step, stranger);
 }
 
-function otherMachine({ node, inputs }: Step, vm: ProxmoxVm): PreconditionFailed {
+function otherMachine({ node, inputs }: Step, vm: ProxmoxVm): Refusal {
   const reasons = mismatchesOf(vm, node, inputs.access.owner).map(({ because }) => because);
-  return new PreconditionFailed({
+  return refusal('vm-id-reused', {
+    ...aboutVm(node.vmId),
     message: `VM ${node.vmId} is another machine than ${node.vmName ?? node.name}: ${reasons.join(', and ')}.`,
     // The comparison knows how to correct a name, a UUID or an ownership tag.
     remedy: { ...OTHER_MACHINE, fix: `to see what has happened to it: ${proxOps('status')}` },
   });
 }
 
-/** Call before the drain of a node whose VM will be deleted. @throws PreconditionFailed. */
+/** Call before the drain of a node whose VM will be deleted. @throws Refusal. */
 export async function refuseProtectedVm({ session, node: { vmId, host } }: Step): Promise<void> {
   if (Number((await session.proxmox.vm(vmId))?.config?.['protection']) !== 1) return;
-  throw new PreconditionFailed({
+  throw refusal('vm-protected', {
+    ...aboutVm(vmId),
     message: `VM ${vmId} is protected, so Proxmox would refuse to delete it after it was stopped.`,
-    remedy: { fix: `on ${host}: qm set ${vmId} --protection 0` },
+    remedy: { fix: runOn(host, 'qm', 'set', vmId, '--protection', 0) },
   });
 }
 
 /**
  * A copy of the VM may have registered under the node's name. Once it is unreachable and the planned VM is gone, only
  * the Node is left.
- * @throws PreconditionFailed otherwise: a drain says nothing about the planned machine then.
+ * @throws Refusal otherwise: a drain says nothing about the planned machine then.
  */
 export function refuseOtherMachine(step: Step, node: Node | undefined, hasVm: boolean): void {
   const uuid = node?.status?.nodeInfo?.systemUUID?.toLowerCase();
@@ -80,10 +88,11 @@ export function refuseOtherMachine(step: Step, node: Node | undefined, hasVm: bo
 }
 
 /** @param uuid of the machine that Kubernetes reports for the node. */
-export function onOtherMachine(node: Step['node'], uuid: string): PreconditionFailed {
+export function onOtherMachine(node: Step['node'], uuid: string): Refusal {
   const search = node.metal ? '' : `, on a Proxmox host: grep -il ${shellWord(uuid)} /etc/pve/nodes/*/qemu-server/*`;
   const fix = `find that machine${search}\nIf it must not be this node, stop it, and run: kubectl delete node ${node.name}`;
-  return new PreconditionFailed({
+  return refusal('vm-uuid-changed', {
+    ...aboutNode(node.name),
     message: `The Kubernetes node ${node.name} belongs to another machine: it runs on ${uuid}, not on ${node.uuid}.`,
     remedy: { ...OTHER_MACHINE, fix },
   });

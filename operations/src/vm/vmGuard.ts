@@ -164,7 +164,7 @@ function taken(vm: GuardedVm, holder: ProxmoxRow | undefined): Error {
   );
 }
 
-/** Call right before a VM is changed in place: the provider fails at once if it is locked. @throws PreconditionFailed. */
+/** Call right before a VM is changed in place: the provider fails at once if it is locked. @throws Refusal. */
 export async function waitUntilChangeable(
   { endpoint, token }: ProxmoxAccess,
   vmId: number,

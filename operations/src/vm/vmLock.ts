@@ -4,7 +4,7 @@ import { vmOfStep } from './plannedVm.js';
 
 /**
  * Waits until no backup or other task of Proxmox locks the node's VM.
- * @returns whether it had to wait. Then earlier checks may be outdated. @throws PreconditionFailed after the limit.
+ * @returns whether it had to wait. Then earlier checks may be outdated. @throws Refusal after the limit.
  */
 export function waitForVmLock(step: Step): Promise<boolean> {
   const { node, ctx, report } = step;

@@ -8,7 +8,7 @@ import { withDataDisk } from '../../../operations/src/dataDisk/custody';
 import type { DataDiskOrder } from '../../../operations/src/dataDisk/holder';
 import { refuseOwnedDisk, saveDataDisks } from '../../../operations/src/dataDisk/ownedDisk';
 import { dataDiskFindings } from '../../../operations/src/preflight/rules/storage/dataDisks';
-import { PreconditionFailed } from '../../../operations/src/runtime/errors';
+import { Refusal } from '../../../operations/src/runtime/findings/refusal';
 import { Lab } from '../../lab/proxmox/harness';
 import { labApi } from '../support/labApi';
 
@@ -169,9 +169,9 @@ describe('the data disk of a node, on the API of Proxmox', () => {
 
     it('keeps its VM if the next one would start without it', async () => {
       create('Talos v1.11.3');
-      await assert.rejects(refuseOwnedDisk(api, user), { message: /VM 8004 owns it\.$/, next: /roll --replace/ });
+      await assert.rejects(refuseOwnedDisk(api, user), { message: /VM 8004 owns it\.$/, advice: /roll --replace/ });
       lab.cluster.byHand.snapshot(8004, 'monday');
-      await assert.rejects(refuseOwnedDisk(api, user), { next: /qm delsnapshot 8004 monday/ });
+      await assert.rejects(refuseOwnedDisk(api, user), { advice: /qm delsnapshot 8004 monday/ });
     });
 
     it('goes to a protected holder if no next VM wants it, where a rebuild finds it', async () => {
@@ -283,8 +283,8 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     const holder = vms.find(HOLDER)!;
     const next = async (): Promise<string> => {
       const error: unknown = await handOver(api, ORDER).catch((refused: unknown) => refused);
-      assert.ok(error instanceof PreconditionFailed);
-      return `${/belongs to (.*), and not/.exec(error.reason)?.[1]}: ${error.next}`;
+      assert.ok(error instanceof Refusal);
+      return `${/belongs to (.*), and not/.exec(error.reason)?.[1]}: ${error.advice}`;
     };
     holder.host = 'thor';
     const back = 'mv /etc/pve/nodes/thor/qemu-server/1008004.conf /etc/pve/nodes/odin/qemu-server/';
@@ -344,7 +344,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
   it('must be in no snapshot of the VM that is deleted', async () => {
     createVm({ scsi1: await provide() });
     lab.cluster.byHand.snapshot(8004, 'before-upgrade');
-    await assert.rejects(handOver(api, ORDER), { next: /qm delsnapshot 8004 before-upgrade/ });
+    await assert.rejects(handOver(api, ORDER), { advice: /qm delsnapshot 8004 before-upgrade/ });
     assert.equal(lab.cluster.running(8004), true);
     lab.cluster.byHand.snapshot(8004);
     assert.equal(await handOver(api, ORDER), VOLUME);
@@ -353,9 +353,9 @@ describe('the data disk of a node, on the API of Proxmox', () => {
   it('must belong to its holder before the VM is deleted', async () => {
     createVm({ scsi1: await provide() });
     delete lab.cluster.site.vms.find(HOLDER)!.config['unused0'];
-    await assert.rejects(handOver(api, ORDER), { next: /^on odin: qm disk rescan --vmid 1008004/ });
+    await assert.rejects(handOver(api, ORDER), { advice: /^on odin: qm disk rescan --vmid 1008004/ });
     lab.cluster.byHand.remove(HOLDER);
-    await assert.rejects(handOver(api, ORDER), { next: /^on odin: qm create 1008004 --name k8s-work-1-data/ });
+    await assert.rejects(handOver(api, ORDER), { advice: /^on odin: qm create 1008004 --name k8s-work-1-data/ });
     await assert.rejects(provide(), /vm-1008004-disk-0\), no longer exists/);
     assert.equal(lab.cluster.running(8004), true);
   });
@@ -414,7 +414,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     lab.cluster.byHand.remove(HOLDER);
     await assert.rejects(provide(), {
       message: /vm-1008004-disk-0 may have /,
-      next: /qm create 1008004 .*rescan --vmid 1008004/,
+      advice: /qm create 1008004 .*rescan --vmid 1008004/,
     });
   });
 

@@ -105,8 +105,8 @@ describe('several data disks of a node', () => {
   it('stop a replacement whose next VM would lack one of them', async () => {
     create({ scsi1: await provide(1), scsi2: await provide(2) });
     assert.equal(await handOverProblem(api, { ...NODE, slots: [1, 2, 3] }), undefined);
-    assert.match((await handOverProblem(api, NODE))?.next ?? '', /qm set 8004 --delete scsi2/);
-    await assert.rejects(handOver(api, NODE), { next: /qm set 8004 --delete scsi2/ });
+    assert.match((await handOverProblem(api, NODE))?.advice ?? '', /qm set 8004 --delete scsi2/);
+    await assert.rejects(handOver(api, NODE), { advice: /qm set 8004 --delete scsi2/ });
   });
 
   it('must all exist for a rebuild, and be attached before the node returns to service', async () => {

@@ -112,8 +112,11 @@ describe('etcd membership (I2)', () => {
       world.machine('c1').loseMember();
       world.machine('c1').crashEtcd();
       world.addDeadMember(hostname, address);
-      const { details } = await expectStepError(leaveEtcd());
-      assert.deepEqual([details.found, world.talos.writes], [`${hostname} at https://${address}:2380`, []]);
+      const { refusal } = await expectStepError(leaveEtcd());
+      assert.deepEqual(
+        [refusal.findings[0]?.found, world.talos.writes],
+        [`${hostname} at https://${address}:2380`, []],
+      );
     });
 
   it('finds a member that never started by its address, because it has no name', async () => {

@@ -90,7 +90,7 @@ describe('restoring etcd from a snapshot', () => {
       }),
     );
 
-  const stopped = (message: RegExp) => assert.rejects(recover(), { name: 'PreconditionFailed', message });
+  const stopped = (message: RegExp) => assert.rejects(recover(), { name: 'Refusal', message });
 
   const recoveries = () => machine.calls.filter((call) => call.startsWith('recover')).length;
 

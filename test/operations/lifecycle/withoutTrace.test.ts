@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { ProxmoxError } from '../../../operations/src/clients/proxmox/client';
 import { withoutTrace } from '../../../operations/src/lifecycle/providers';
-import { PreconditionFailed } from '../../../operations/src/runtime/errors';
+import { refusalsAbout } from '../../../operations/src/runtime/findings/refusal';
+import { aboutVm } from '../../../operations/src/runtime/findings/subject';
 
 const TRACE = /\n +at /;
 
@@ -12,7 +13,7 @@ function thrown(error: Error): Promise<Error> {
 describe('the error of a provider', () => {
   it('has the remedy of a refusal, and no stack trace', async () => {
     const { message, stack = '' } = await thrown(
-      new PreconditionFailed({ message: 'VM 1 is off.', remedy: 'start it' }),
+      refusalsAbout('proxmox')('vm-down', { ...aboutVm(1), message: 'VM 1 is off.', remedy: 'start it' }),
     );
     assert.equal(message, 'VM 1 is off.\nNext: start it');
     assert.doesNotMatch(stack, TRACE);

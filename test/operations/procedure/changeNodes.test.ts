@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { StepError } from '../../../operations/src/runtime/errors';
+import { StepError, refusalsAbout } from '../../../operations/src/runtime/findings/refusal';
 import {
   changeNodes,
   returnToService,
@@ -93,13 +93,16 @@ describe('the procedure for a batch of nodes', () => {
     });
 
   const stopped = (or: 'abort' | 'roll back') =>
-    new StepError('a', 'drain', {
-      message: 'A pod stays.',
-      expected: 'x',
-      found: 'y',
-      state: 'z',
-      next: { fix: 'fix it', or },
-    });
+    new StepError(
+      'a',
+      'drain',
+      refusalsAbout('pod')('pod-not-evictable', {
+        object: 'a',
+        message: 'A pod stays.',
+        remedy: { fix: 'fix it', or },
+      }),
+      'z',
+    );
   /** As it is thrown in this process, and as the driver throws it for an update. */
   const bothWays = (error: StepError) => [error, Object.assign(new Error(error.message), { stopped: error })];
 

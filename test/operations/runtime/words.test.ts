@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { PreconditionFailed } from '../../../operations/src/runtime/errors';
 import { counted, ended, named } from '../../../operations/src/runtime/words';
 
 describe('words of messages', () => {
@@ -15,21 +14,5 @@ describe('words of messages', () => {
 
   it('ends a text with exactly one full stop', () => {
     assert.deepEqual([ended('VM is locked'), ended('VM is locked.\n')], ['VM is locked.', 'VM is locked.']);
-  });
-});
-
-describe('PreconditionFailed', () => {
-  it('has its sentence as the message', () => {
-    const { message, found, next } = new PreconditionFailed({ message: 'w1 is off.', remedy: 'start it' });
-    assert.deepEqual([message, found, next], ['w1 is off.', 'w1 is off.', 'start it']);
-  });
-
-  it('keeps the expected and found that JSON shows', () => {
-    const { message, expected, found } = new PreconditionFailed({
-      message: 'w1 is off.',
-      expected: 'on',
-      found: 'off',
-    });
-    assert.deepEqual([message, expected, found], ['w1 is off.', 'on', 'off']);
   });
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { lifecycleProvider } from '../../../operations/src/lifecycle/providers';
 import { continueStep } from '../../../operations/src/lifecycle/steps';
 import { checkBeforeStop } from '../../../operations/src/methods/inPlace/beforeStop';
-import { PreconditionFailed, StepError } from '../../../operations/src/runtime/errors';
+import { type Remedy, refusalsAbout, StepError } from '../../../operations/src/runtime/findings/refusal';
 import { type NextAction, remedyText } from '../../../operations/src/runtime/findings/remedy';
 import { runEnvironment, type RunningCommand } from '../../../operations/src/runtime/contract/runContext';
 import { splitData } from '../../../operations/src/step/stepError';
@@ -51,13 +51,11 @@ describe('a remedy', () => {
     assert.equal(text.match(/npx prox-ops [^,;]*?(,c)? --stack prod/g)?.length, 5);
   });
 
-  it('is still text in the field that programs read', () => {
-    assert.equal(new PreconditionFailed({ message: 'a', remedy: 'call Bob' }).next, 'call Bob');
-    assert.equal(
-      new PreconditionFailed({ message: 'a', remedy: { fix: 'fix it' } }).next,
-      'fix it, then run npx prox-ops roll',
-    );
-    assert.equal(new StepError('w1', 'drain', { expected: 'a', found: 'b', state: 'c', next: 'd' }).details.next, 'd');
+  it('is worded for a refusal, unless it is text already', () => {
+    const refusal = (remedy: Remedy) => refusalsAbout('node')('step-failed', { object: 'a', message: 'a', remedy });
+    assert.equal(refusal('call Bob').advice, 'call Bob');
+    assert.equal(refusal({ fix: 'fix it' }).advice, 'fix it, then run npx prox-ops roll');
+    assert.equal(new StepError('w1', 'drain', refusal('d'), 'c').advice, 'd');
   });
 });
 
@@ -93,14 +91,18 @@ describe('the error of a step', () => {
     const token = world.inputs('w1').access.proxmoxToken;
     world.proxmox.vm = () =>
       Promise.reject(
-        new PreconditionFailed({ message: 'It has no VM.', remedy: { fix: `try ${token}`, or: 'abort' } }),
+        refusalsAbout('proxmox')('vm-down', {
+          object: 'w1',
+          message: 'It has no VM.',
+          remedy: { fix: `try ${token}`, or: 'abort' },
+        }),
       );
     const sent = await failInProvider({ name: 'roll', stackFlags: ['--stack prod'] });
     assert.doesNotMatch(sent, /12345678-aaaa/);
     const { message, stopped } = splitData(sent);
     assert.match(message, /^The change of w1 cannot begin\..*\n.*\nTo return .* run npx prox-ops abort --stack prod$/);
     assert.equal(stopped?.message, message);
-    assert.equal(stopped.with({ or: undefined }).details.next, 'try [secret], then run npx prox-ops roll --stack prod');
+    assert.equal(stopped.with({ or: undefined }).advice, 'try [secret], then run npx prox-ops roll --stack prod');
   });
 
   it('is only its message in a direct pulumi up', async () => {

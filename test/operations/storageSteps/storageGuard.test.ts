@@ -17,14 +17,14 @@ describe("leave steps: data on the node's own disk", () => {
   });
 
   it('fails before the drain, and names the volume and the key that accepts its loss', async () => {
-    const { step, facts, details } = await expectStepError(w1.leave('turn'));
+    const { step, refusal, state, advice } = await expectStepError(w1.leave('turn'));
     assert.equal(step, 'preflight');
-    assert.match(facts.found, /data\/db-0.*pv-db-0/);
     assert.match(
-      details.next,
-      /roll --set rollout.expendableVolumes=(data\/db-0@\w{8})\n.*expendableVolumes: \['\1'\]$/,
+      refusal.findings.map(({ code, object, found, message }) => `${code} ${object}: ${found ?? message}`).join(),
+      /^last-copy .*data\/db-0.*pv-db-0/,
     );
-    assert.match(facts.state, /lease .*released/);
+    assert.match(advice, /roll --set rollout.expendableVolumes=(data\/db-0@\w{8})\n.*expendableVolumes: \['\1'\]$/);
+    assert.match(state, /lease .*released/);
     assert.equal(world.node('w1').spec?.unschedulable, undefined);
   });
 

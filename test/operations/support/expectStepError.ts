@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { StepError } from '../../../operations/src/runtime/errors';
+import { StepError } from '../../../operations/src/runtime/findings/refusal';
 
 /** Asserts that the step fails with a StepError whose message matches all patterns. */
 export async function expectStepError(promise: Promise<unknown>, ...patterns: RegExp[]): Promise<StepError> {

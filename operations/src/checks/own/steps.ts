@@ -2,18 +2,21 @@ import { isBroken } from '../../cluster/nodes.js';
 import { timeoutOf } from '../../runtime/contract/ownCheckDefinition.js';
 import { ownChecks } from './ownChecks.js';
 import { runChecks, passedText, checkContextOf } from '../runner.js';
-import { listed, PreconditionFailed, mismatchText } from '../../runtime/errors.js';
+import { listed, mismatchText } from '../../runtime/errors.js';
 import type { PollResult } from '../../runtime/time/waiting.js';
+import { refusalsAbout } from '../../runtime/findings/refusal.js';
 import { waitFor, type Step } from '../../step/step.js';
 import { excusedNodes } from '../../node/brokenNodes.js';
 import { readNode } from '../../node/cordon.js';
+
+const refusal = refusalsAbout('health');
 
 /** Milliseconds between two rounds. */
 const POLL = 10_000;
 
 export const FIX_OWN_CHECK = 'wait until it passes, fix what it has found, or correct it in rollout.checks';
 
-/** Call while the node is in service. @throws PreconditionFailed after the timeout of a check. */
+/** Call while the node is in service. @throws Refusal after the timeout of a check. */
 export async function ownChecksBefore(step: Step): Promise<void> {
   if (!(await areDue(step))) return;
   // A broken node may be why they fail.
@@ -21,7 +24,7 @@ export async function ownChecksBefore(step: Step): Promise<void> {
   else await waitForOwnChecks(step);
 }
 
-/** Call when the node is healthy. @throws PreconditionFailed after the timeout of a check. */
+/** Call when the node is healthy. @throws Refusal after the timeout of a check. */
 export async function ownChecksAfter(step: Step): Promise<void> {
   if (!(await areDue(step))) return;
   await waitForOwnChecks(step);
@@ -50,7 +53,13 @@ async function waitForOwnChecks(step: Step): Promise<void> {
       if (failedFor[index] < (timeouts[index] ?? 0)) return [`${describe} (${result.found})`];
       const expected = `rollout.${id} (${describe}) to pass within ${timeouts[index]} s`;
       const message = `Your check rollout.${id} (${describe}) did not pass within ${timeouts[index]} s. ${mismatchText(result)}`;
-      throw new PreconditionFailed({ message, expected, found: result.found, remedy: { fix: FIX_OWN_CHECK } });
+      throw refusal('own-check-fails', {
+        object: `rollout.${id}`,
+        message,
+        expected,
+        found: result.found,
+        remedy: { fix: FIX_OWN_CHECK },
+      });
     });
     return left.length === 0 ? { done: passedText(report) } : { waiting: listed(left) };
   };

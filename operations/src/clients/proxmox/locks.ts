@@ -1,5 +1,6 @@
 import type { Clock } from '../../runtime/contract/contract.js';
-import { PreconditionFailed, withRemedy } from '../../runtime/errors.js';
+import { type Refusal, refusalsAbout, withRemedy } from '../../runtime/findings/refusal.js';
+import { aboutVm } from '../../runtime/findings/subject.js';
 import { until } from '../../runtime/time/waiting.js';
 
 /** The provider waits as long for a clone. */
@@ -25,20 +26,19 @@ interface Vms {
   vm: (vmId: number) => Promise<{ host: string; config?: Record<string, unknown> } | undefined>;
 }
 
-class VmLocked extends PreconditionFailed {
-  constructor({ vmId, host, lock }: Lock) {
-    super({
-      message: `VM ${vmId} on ${host} is still locked (${lock}) after ${LOCK_MINUTES} minutes.`,
-      remedy: `wait until that task has ended. If no task is working on the VM, run on ${host}: qm unlock ${vmId}\nThen run the same command again`,
-    });
-    // A hook of the engine shows only the message.
-    this.message = withRemedy(this);
-  }
+function stillLocked({ vmId, host, lock }: Lock): Refusal {
+  const locked = refusalsAbout('proxmox')('vm-locked', {
+    ...aboutVm(vmId),
+    message: `VM ${vmId} on ${host} is still locked (${lock}) after ${LOCK_MINUTES} minutes.`,
+    remedy: `wait until that task has ended. If no task is working on the VM, run on ${host}: qm unlock ${vmId}\nThen run the same command again`,
+  });
+  // A hook of the engine shows only the message.
+  return Object.assign(locked, { message: withRemedy(locked) });
 }
 
 /**
  * Proxmox neither stops, starts, changes nor deletes a VM while a task has locked it. The lock remains if its host crashes.
- * @returns whether there was a lock. @throws PreconditionFailed if it outlasts the limit.
+ * @returns whether there was a lock. @throws Refusal if it outlasts the limit.
  */
 export async function outwaitLock(read: () => Promise<Lock | undefined>, wait: LockWait): Promise<boolean> {
   const { clock, signal, report } = wait;
@@ -55,7 +55,7 @@ export async function outwaitLock(read: () => Promise<Lock | undefined>, wait: L
     },
     onWaiting: (text) => report?.(text),
     onTimeout: () => {
-      throw new VmLocked(last as Lock);
+      throw stillLocked(last as Lock);
     },
   });
   return true;

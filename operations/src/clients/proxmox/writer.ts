@@ -53,7 +53,7 @@ export class ProxmoxWriter {
   /**
    * Waits until the VM is unlocked. After a run was killed, its provider plugin may still clone the VM, which must end
    * before the VM can be deleted.
-   * @throws PreconditionFailed, see `outwaitLock`.
+   * @throws Refusal, see `outwaitLock`.
    */
   async untilUnlocked(path: string): Promise<void> {
     const [, host = '', vmId] = /^\/nodes\/([^/]+)\/qemu\/(\d+)/.exec(path) ?? [];

@@ -5,7 +5,7 @@ import type { Step } from '../../step/step.js';
 import { waitUntilDispensable } from '../../storageSteps/keptStorage.js';
 import { stepKeepsDisk } from '../../storageSteps/stepFate.js';
 
-/** The drain and the evacuation may have taken long. @throws PreconditionFailed if the cluster needs the node by now. */
+/** The drain and the evacuation may have taken long. @throws Refusal if the cluster needs the node by now. */
 export async function checkBeforeStop(step: Step): Promise<void> {
   const node = await readNode(step);
   if (node) await assertDrained(step, node);

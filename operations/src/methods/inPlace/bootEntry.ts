@@ -2,9 +2,12 @@ import { ownRecord, recordProgress, requireLease } from '../../lease/rolloutLeas
 import type { TalosBuild } from '../../lease/leaseRecord.js';
 import { isOwnInstaller } from '../../node/ownInstaller.js';
 import { reportedSchematic } from '../../node/runningRelease.js';
-import { PreconditionFailed } from '../../runtime/errors.js';
 import { proxOps } from '../../runtime/findings/remedy.js';
+import { refusalsAbout } from '../../runtime/findings/refusal.js';
+import { aboutNode } from '../../runtime/findings/subject.js';
 import type { Step } from '../../step/step.js';
+
+const refusal = refusalsAbout('node');
 
 /*
  * GRUB and sd-boot both keep two releases. An installation overwrites the entry that is not the default, whichever runs, and
@@ -22,10 +25,11 @@ export async function hasPendingInstallation(step: Step): Promise<boolean> {
   return 'boot' in defaultEntry ? defaultEntry.boot !== boot : runsNoneOf(step, [defaultEntry]);
 }
 
-/** For a step that would reboot the machine into that release, or release the lease. @throws PreconditionFailed. */
+/** For a step that would reboot the machine into that release, or release the lease. @throws Refusal. */
 export async function refusePendingInstallation(step: Step): Promise<void> {
   if (!(await hasPendingInstallation(step))) return;
-  throw new PreconditionFailed({
+  throw refusal('next-boot-fails', {
+    ...aboutNode(step.node.name),
     message: `The next boot of ${step.node.name} may start another Talos than it runs now, because an installation was not finished.`,
     remedy: `To undo the upgrade, run ${proxOps('abort')}\nTo finish it, run ${proxOps('roll')}`,
   });

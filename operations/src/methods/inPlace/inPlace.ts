@@ -12,7 +12,7 @@ import type { ChangeProgress } from '../../procedure/recovery.js';
 import { NodeSteps, type InPlaceOptions } from '../../lifecycle/nodeSteps.js';
 import { wayToPreviousTalos } from '../../diagnosis/previousTalos.js';
 import { isOnlyControlPlane } from '../../etcd/onlyControlPlane.js';
-import { PreconditionFailed } from '../../runtime/errors.js';
+import { Refusal } from '../../runtime/findings/refusal.js';
 import { rebootMachine } from '../../node/reboots.js';
 import { stepsFor } from '../../runtime/contract/table.js';
 import { checkBeforeStop } from './beforeStop.js';
@@ -203,10 +203,10 @@ const AFTER_KEXEC =
 /** Another run would find the same unreachable machine, and a restart would boot the same release. */
 async function withWayBack({ session, node, inputs, settings }: Step, error: unknown): Promise<unknown> {
   const answers = (): Promise<boolean> => session.talos.version(node.address).then(Boolean, () => false);
-  if (!(error instanceof PreconditionFailed) || error.remedy !== undefined || (await answers())) return error;
+  if (!(error instanceof Refusal) || error.advice !== undefined || (await answers())) return error;
   const { text } = wayToPreviousTalos(node.name, node.metal ? undefined : node.vmId, !isOnlyControlPlane(inputs));
   const remedy = settings.rebootMode === 'default' ? `${AFTER_KEXEC}\n${text}` : text;
-  return new PreconditionFailed({ message: error.reason, remedy });
+  return error.orAdvising(remedy);
 }
 
 /** Installs the Talos that a node ran before an upgrade. After failed health checks it has pods, so it is drained again. */

@@ -1,7 +1,8 @@
 import { awaitsNewerApi, componentOf } from '../../cluster/staticPods.js';
 import { KubernetesUnreachable } from '../../clients/kubernetes.js';
 import { holds } from '../../clients/kubernetesObjects.js';
-import { PreconditionFailed, onError } from '../../runtime/errors.js';
+import { onError } from '../../runtime/errors.js';
+import { Refusal } from '../../runtime/findings/refusal.js';
 import { notResponding, type PollResult, type Watcher } from '../../runtime/time/waiting.js';
 import { proxOps } from '../../runtime/findings/remedy.js';
 import { expectWithin, watching, type TimedWait, type Step } from '../../step/step.js';
@@ -10,7 +11,7 @@ import { blame } from '../../node/ownFault.js';
 import { readNode } from '../../node/cordon.js';
 import { talosConditions } from '../../cluster/timeoutReasons.js';
 
-/** Waits until the node's static pods run this Kubernetes version. @throws PreconditionFailed with those that do not. */
+/** Waits until the node's static pods run this Kubernetes version. @throws Refusal with those that do not. */
 export async function staticPodsRun(step: Step, version: string): Promise<void> {
   const watcher = watching(step, '/api/v1/pods', { fieldSelector: `spec.nodeName=${step.node.name}` });
   const failure = `The control plane of ${step.node.name} did not run Kubernetes ${version}`;
@@ -29,7 +30,7 @@ export async function staticPodsRun(step: Step, version: string): Promise<void> 
   step.report(`API server, controller manager and scheduler run ${version}`);
 }
 
-/** Waits until the node is Ready with this kubelet version. @throws PreconditionFailed with the last state. */
+/** Waits until the node is Ready with this kubelet version. @throws Refusal with the last state. */
 export async function kubeletRuns(step: Step, version: string): Promise<void> {
   const watcher = watching(step, '/api/v1/nodes', { fieldSelector: `metadata.name=${step.node.name}` });
   const failure = `${step.node.name} was not Ready with kubelet ${version}`;
@@ -40,7 +41,7 @@ export async function kubeletRuns(step: Step, version: string): Promise<void> {
     if (!node || found !== version) return { waiting: `its kubelet still reports ${found}` };
     return holds(node, 'Ready') ? { done: undefined } : { waiting: 'the node is not Ready yet' };
   }).catch(async (error: unknown) => {
-    throw error instanceof PreconditionFailed ? await blame(step, error) : error;
+    throw error instanceof Refusal ? await blame(step, error) : error;
   });
   step.report(`the node is Ready with kubelet ${version}`);
 }

@@ -1,8 +1,10 @@
 import type { fenced } from '../../lease/rolloutLease.js';
 import { writeTo } from '../../clients/talosWrites.js';
 import { upgradeMachine } from '../../node/reboots.js';
-import { messageOf, PreconditionFailed } from '../../runtime/errors.js';
+import { messageOf } from '../../runtime/errors.js';
 import { named } from '../../runtime/words.js';
+import { refusalsAbout } from '../../runtime/findings/refusal.js';
+import { aboutNode } from '../../runtime/findings/subject.js';
 import type { Step } from '../../step/step.js';
 import { forOlderTalos } from '../../talosForm/documents.js';
 import { readsNewForm } from '../../talosForm/newParts.js';
@@ -12,9 +14,11 @@ import { isPermanent } from '../settings/permanent.js';
 import { forPlatform } from './platform.js';
 import { ownMachine } from '../../node/ownMachine.js';
 
+const refusal = refusalsAbout('version');
+
 /**
  * The machine's configuration, and the same without what this release cannot read; undefined if it can read all.
- * @throws PreconditionFailed if the machine cannot do without those parts.
+ * @throws Refusal if the machine cannot do without those parts.
  */
 export async function readableBy(
   { session, node }: Step,
@@ -28,7 +32,8 @@ export async function readableBy(
   const needed = riskyChanges(live, readable).filter(isPermanent);
   if (needed.length === 0) return { live, readable };
   const found = named(needed.map(({ name }) => name));
-  throw new PreconditionFailed({
+  throw refusal('configuration-refused', {
+    ...aboutNode(node.name),
     message: `${node.name} cannot return to Talos ${talos}, because that cannot read its ${found}.`,
     expected: `a machine configuration that Talos ${talos} reads`,
     found,

@@ -14,16 +14,19 @@ import type { Clock, NodeTarget } from '../../runtime/contract/contract.js';
 import { realDeps, type Step, type StepInputs } from '../../step/step.js';
 import type { ChangeMethod } from '../../procedure/changeNodes.js';
 import type { ChangeProgress } from '../../procedure/recovery.js';
-import { messageOf, onError, PreconditionFailed } from '../../runtime/errors.js';
+import { messageOf, onError } from '../../runtime/errors.js';
 import { until, type PollResult } from '../../runtime/time/waiting.js';
 import { powerOff, powerOn, type Power } from '../../vm/machinePower.js';
 import { stepsFor } from '../../runtime/contract/table.js';
 import { named, ended } from '../../runtime/words.js';
 import { howToAccept, proxOps } from '../../runtime/findings/remedy.js';
+import { refusalsAbout } from '../../runtime/findings/refusal.js';
 import { ownMachine } from '../../node/ownMachine.js';
 import { withoutAccepted } from '../../workloads/served.js';
 import { readUnreadyText } from '../../workloads/unready.js';
 import { readShutdownRecord, removeShutdownRecord, writeShutdownRecord } from './shutdownRecord.js';
+
+const refusal = refusalsAbout('health');
 
 /** The part of the time that workers get. A control plane may need a minute to stop. */
 const WORKERS_SHARE = 1 / 2;
@@ -117,7 +120,10 @@ export class ClusterPower implements ChangeMethod {
   async startVms(except: readonly string[] = []): Promise<void> {
     const { proxmox, nodes, halfReplaced = [] } = this.options;
     if (!proxmox && nodes.some(({ metal }) => !metal))
-      throw new PreconditionFailed({ message: 'The VMs cannot be started without a Proxmox token.' });
+      throw refusal('privileges-missing', {
+        object: 'API token',
+        message: 'The VMs cannot be started without a Proxmox token.',
+      });
     const start = async (power: Power): Promise<void> => {
       if (except.includes(power.node.name)) return;
       if (proxmox && !power.node.metal)
@@ -209,7 +215,10 @@ export class ClusterPower implements ChangeMethod {
       look,
       onTimeout: ({ waiting }) => {
         const message = `The Kubernetes API did not answer within ${nodeReadyTimeout} s (rollout.nodeReadyTimeout): ${ended(waiting)}`;
-        throw new PreconditionFailed({ message: `${message}\nTo find out why: ${proxOps('status')}` });
+        throw refusal('step-timed-out', {
+          object: 'cluster',
+          message: `${message}\nTo find out why: ${proxOps('status')}`,
+        });
       },
     });
   }
@@ -231,7 +240,8 @@ export class ClusterPower implements ChangeMethod {
       result?.outcome === 'fail' ? (result.problems ?? []).flatMap(({ acceptedAs }) => acceptedAs ?? []) : [];
     const accept =
       missing.length > 0 ? `\nTo start without these workloads: ${howToAccept(missing, { name: 'start' })}` : '';
-    throw new PreconditionFailed({
+    throw refusal('health-check-fails', {
+      object: 'cluster',
       message: `All nodes run, but the cluster was still not healthy after ${settings.healthTimeout} s (rollout.healthTimeout). ${healthText(health)}`,
       remedy: `fix the problem, then run ${proxOps('start')}${accept}`,
     });

@@ -8,7 +8,7 @@ import { fenced, readRolloutLease, releaseLease } from '../../lease/rolloutLease
 import type { Step, StepInputs } from '../../step/step.js';
 import { majorityFindings } from '../../preflight/rules/etcd/etcd.js';
 import { refuseWeakCeph } from '../../preflight/rules/storage/hostCeph.js';
-import { refuseBlockers } from '../../runtime/findings/finding.js';
+import { refuseBlockers } from '../../runtime/findings/refusal.js';
 import type { ChangeMethod } from '../../procedure/changeNodes.js';
 import type { ChangeProgress } from '../../procedure/recovery.js';
 import { restoreSettings } from '../../storageSteps/storageSettings.js';

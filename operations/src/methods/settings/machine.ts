@@ -39,7 +39,7 @@ export async function whileHeld<T>(step: Step, write: () => Promise<T>): Promise
   return write();
 }
 
-/** Call after the drain. @param next the options of the changed VM. @throws PreconditionFailed if it must not be stopped. */
+/** Call after the drain. @param next the options of the changed VM. @throws Refusal if it must not be stopped. */
 export async function checkBeforeRestart(step: Step, next: VmOptions | undefined): Promise<void> {
   if (await waitForVmLock(step)) await checkBeforeStop(step);
   await refuseClosedGate(step);

@@ -1,7 +1,8 @@
 import { TalosError } from '../../clients/talos.js';
 import { ownRecord, readRolloutLease } from '../../lease/rolloutLease.js';
 import { checkDirectUpdate } from '../../lifecycle/directUpdate.js';
-import { onError, withRemedy } from '../../runtime/errors.js';
+import { onError } from '../../runtime/errors.js';
+import { withRemedy } from '../../runtime/findings/refusal.js';
 import type { NextMachine, StepContext } from '../../runtime/contract/contract.js';
 import { openStep, OWN_RUN, realDeps, waitFor, type Step, type StepDeps, type StepInputs } from '../../step/step.js';
 import { changeNodes, type Ending } from '../../procedure/changeNodes.js';

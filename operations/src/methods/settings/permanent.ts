@@ -20,7 +20,7 @@ export interface MachineToAsk extends Partial<AskedMachine> {
  * Like `riskyChanges`, but a permanent setting may change to what the cluster or the volume really has. Two examples: the owner
  * has migrated the pod subnet with talosctl, and the stack file follows. Or a volume fails under a setting that never fitted it,
  * and the stack file reverts that setting. A machine that is known to be down proves nothing, so its changes stay permanent.
- * @throws PreconditionFailed if this machine does not answer although it may be up. Otherwise, a timeout could get its disk replaced.
+ * @throws Refusal if this machine does not answer although it may be up. Otherwise, a timeout could get its disk replaced.
  */
 export async function changesOn(machine: MachineToAsk, before: string, after: string): Promise<SettingChange[]> {
   const changes = riskyChanges(before, after);

@@ -10,23 +10,26 @@ import type { Undo } from '../../lease/leaseRecord.js';
 import { acquireLease, ownRecord, recordProgress, releaseLease, requireLease } from '../../lease/rolloutLease.js';
 import type { WhenPassed } from '../../runtime/contract/contract.js';
 import type { Step, StepInputs } from '../../step/step.js';
-import { LeaseLost, messageOf, PreconditionFailed, StepError } from '../../runtime/errors.js';
+import { LeaseLost, messageOf } from '../../runtime/errors.js';
+import { refusalsAbout, refuseBlockers, StepError } from '../../runtime/findings/refusal.js';
+import { aboutNode } from '../../runtime/findings/subject.js';
 import type { VmOptions } from '../../vmOptions/vmOptions.js';
 import { ClusterChecks } from './clusterChecks.js';
 import { takesEffect, type SettingChange } from './differences.js';
 import { changesOn, settingRefusals } from './permanent.js';
-import { refuseBlockers } from '../../runtime/findings/finding.js';
 import { checkBeforeRestart, rebootWith, restartVm, takesPendingChanges, whileHeld } from './machine.js';
 import { MachineChecks } from './machineChecks.js';
 import { APPLY_STEP, revertSettings } from './revert.js';
 import { NewFailures } from './talosLogs.js';
 import { restartsApiServer, tryConfiguration, type TrialBaseline } from './trial.js';
 import { stepsFor } from '../../runtime/contract/table.js';
-import { proxOps } from '../../runtime/findings/remedy.js';
+import { proxOps, withNext } from '../../runtime/findings/remedy.js';
 import { named } from '../../runtime/words.js';
 import { afterFailure } from '../../runtime/contract/permission.js';
 import { requirePermitted } from '../../step/permitted.js';
 import { ownMachine } from '../../node/ownMachine.js';
+
+const refusal = refusalsAbout('node');
 
 /** From the gentlest on. apply: the node keeps its pods. All others drain it first. A restart also stops its VM. */
 export type SettingsMethod = 'apply' | 'drain' | 'reboot' | 'restart';
@@ -193,7 +196,11 @@ export class SettingsChange extends InPlace {
   private async takeLease(): Promise<void> {
     await this.steps.withoutLease(APPLY_STEP, async (step) => {
       if (await ownRecord(step))
-        throw new PreconditionFailed({ message: 'Another change of it is not finished.', remedy: proxOps('roll') });
+        throw refusal('not-planned', {
+          ...aboutNode(this.name),
+          message: 'Another change of it is not finished.',
+          remedy: { text: proxOps('roll'), command: ['prox-ops', 'roll'] },
+        });
       await acquireLease(step);
       this.machine = 'old';
       try {
@@ -216,7 +223,8 @@ export class SettingsChange extends InPlace {
     refuseBlockers(settingRefusals(node.name, changes, node.metal ? 'never' : 'possible'));
     const later = changes.filter(takesEffect('new pods', 'next boot')).map(({ name }) => name);
     if (!this.isDrained && later.length > 0)
-      throw new PreconditionFailed({
+      throw refusal('not-planned', {
+        ...aboutNode(this.name),
         message: `A change of ${named(later)} needs a drain, which this run has not planned.`,
         remedy: { fix: 'if the machine was changed with talosctl, add that change to the stack file' },
       });
@@ -274,11 +282,11 @@ export class SettingsChange extends InPlace {
     try {
       await act();
     } catch (error) {
-      const { message: why = messageOf(error), next } = error instanceof StepError ? error.facts : {};
-      const advice = typeof next === 'string' ? [`Next: ${next}`] : [];
+      const { reason: why = messageOf(error), advice, afterwards } = error instanceof StepError ? error.refusal : {};
       const quotes = await this.step(async (step) => this.before?.failures.quotes(step)).catch(() => undefined);
       const logged = quotes?.length ? ['Talos logged:', ...quotes.map((line) => `  ${line}`)] : [];
-      throw new Error([`The settings of ${this.name} could not be changed. ${why}`, ...logged, ...advice].join('\n'));
+      const message = [`The settings of ${this.name} could not be changed. ${why}`, ...logged].join('\n');
+      throw new Error(withNext(message, afterwards ? undefined : advice));
     }
   }
 }

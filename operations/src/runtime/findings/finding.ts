@@ -1,9 +1,7 @@
 import { uniqBy } from 'es-toolkit/array/uniqBy';
-import { listed, PreconditionFailed } from '../errors.js';
 import type { CauseKind, SystemLayer } from './causeKinds.js';
 import type { NodeDifference } from './difference.js';
 import type { BlockerCode, FindingCode } from './findingCodes.js';
-import type { NextAction } from './remedy.js';
 import type { FindingSubject } from './subject.js';
 import type { RemainingWork } from '../time/waiting.js';
 import { counted } from '../words.js';
@@ -160,22 +158,4 @@ export function firstMessages(messages: readonly string[], most = 5): string[] {
 /** Each finding once: a rule about the whole cluster may be asked for several nodes. */
 export function distinctFindings(findings: readonly Finding[]): Finding[] {
   return uniqBy(findings, (finding) => JSON.stringify(finding));
-}
-
-/**
- * Stops a step at what blocks a plan. @param then what follows the remedies.
- * @throws PreconditionFailed if there are blockers.
- */
-export function refuseBlockers(findings: readonly Finding[], then?: NextAction): void {
-  const blockers = findings.filter(({ severity }) => severity === 'blocker');
-  if (blockers.length === 0) return;
-  const all = (text: (finding: Finding) => string): string => listed([...new Set(blockers.map(text))], 8);
-  const fix = [...new Set(blockers.flatMap(({ next }) => next?.text ?? []))].slice(0, 8).join('\n');
-  const expected = all((one) => one.expected ?? 'no blocker');
-  const found = all((one) => `${one.object}: ${one.found || one.message}`);
-  const message = firstMessages(
-    blockers.map((one) => one.message),
-    8,
-  ).join(' ');
-  throw new PreconditionFailed({ message, expected, found, remedy: then ? { ...then, fix } : fix || undefined });
 }

@@ -1,6 +1,7 @@
 import type { Settings } from '../contract/contract.js';
 import { named } from '../words.js';
-import { type Finding, refuseBlockers } from './finding.js';
+import type { Finding } from './finding.js';
+import { refuseBlockers } from './refusal.js';
 import { LOSS_CODES } from './findingCodes.js';
 import { covers, entriesNamed, isBound } from './lossNames.js';
 import { proxOps, runningCommand, withEntries } from './remedy.js';
@@ -42,7 +43,7 @@ function lineOf({ code, object }: Finding): string {
 
 /**
  * Stops a step at the losses that would block a plan.
- * @returns the other findings, among them the accepted losses. @throws PreconditionFailed.
+ * @returns the other findings, among them the accepted losses. @throws Refusal.
  */
 export function refuseLosses(findings: readonly Finding[], settings: Acceptance): Finding[] {
   const decided = decideLosses(findings, settings);

@@ -1,12 +1,14 @@
 import { type Environment, runContext, type RunningCommand } from '../contract/runContext.js';
 import { shellWord } from '../shellWord.js';
 
-/** What to do about a problem. Text is shown as it is, so it must be right whichever command runs. */
-export type Remedy = string | NextAction;
-
-export interface NextAction {
+/** What to do about a problem. */
+export interface NextAction<Fix = string> extends Afterwards {
   /** What the user does first. A command may only be at its end, after a colon. */
-  fix?: string;
+  fix?: Fix;
+}
+
+/** How a run continues when the problem is fixed. The running command decides the words. */
+export interface Afterwards {
   /** resume, the default: finish the node. retry: run the same command again. restart: abort, then resume. */
   next?: 'resume' | 'retry' | 'restart';
   /** What that command does, to follow the words "That command". */
@@ -98,8 +100,7 @@ export function howToAccept(subjects: readonly string[], command = runningComman
  * Words a remedy for the running command. It leaves out what is refused or useless after that command.
  * Each command ends its line, so that it can be pasted.
  */
-export function remedyText(remedy: Remedy, command = runningCommand(), node = 'NODE'): string {
-  if (typeof remedy === 'string') return remedy;
+export function remedyText(remedy: NextAction, command = runningCommand(), node = 'NODE'): string {
   const { fix, next = 'resume', which, or, note, accept: [purpose, subjects = []] = [] } = remedy;
   const same = 'run the same command again';
   const run = (words: string): string => `run ${proxOps(words, command)}`;
@@ -122,4 +123,9 @@ export function remedyText(remedy: Remedy, command = runningCommand(), node = 'N
       `To ${purpose}: ${howToAccept(subjects, rest && next === 'retry' ? command : { ...command, nodeFlags: [] })}`,
   ];
   return lines.filter(Boolean).join('\n');
+}
+
+/** A message with its advice, if there is any. @param separator a space keeps a short one on the same line. */
+export function withNext(message: string, advice: string | undefined, separator: '\n' | ' ' = '\n'): string {
+  return advice === undefined ? message : `${message}${separator}Next: ${advice}`;
 }

@@ -34,6 +34,12 @@ export function onHost(purpose: string, host: string, ...commands: (string | num
   return { text, host, ...(all.length > 1 && { first: all.slice(0, -1) }), command: all.at(-1) ?? [] };
 }
 
+/** The same for one command, as a clause: the fix of a step. */
+export function runOn(host: string, ...words: (string | number)[]): WayOut {
+  const all = words.map(String);
+  return { text: `on ${host}: ${all.map(shellWord).join(' ')}`, host, command: all };
+}
+
 export function inSequence(...ways: WayOut[]): WayOut {
   const all = ways.flatMap(({ first = [], command: last }) => [...first, ...(last ? [last] : [])]);
   return {

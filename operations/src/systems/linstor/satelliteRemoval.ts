@@ -2,9 +2,9 @@ import type { V1Taint, V1Toleration } from '@kubernetes/client-node';
 import type { Kubernetes } from '../../clients/kubernetes.js';
 import type { KubeObject } from '../../clients/kubernetesObjects.js';
 import { tolerates } from '../../scheduler/nodeFilters.js';
-import { PreconditionFailed } from '../../runtime/errors.js';
 import { person } from '../../runtime/findings/ways.js';
 import { sentence } from '../../runtime/words.js';
+import { refusalsAbout } from '../../runtime/findings/refusal.js';
 import type { StorageObstacle } from '../../storage/backend.js';
 
 type Satellite = KubeObject<{ deletionPolicy?: string; clusterRef?: { name?: string } }>;
@@ -39,9 +39,10 @@ export async function removalBy(
   };
 }
 
-/** Call before a node gets a taint. @throws PreconditionFailed, see `removalBy`. */
+/** Call before a node gets a taint. @throws Refusal, see `removalBy`. */
 export async function refuseRemoval(kubernetes: Kubernetes, node: string, taint: V1Taint): Promise<void> {
   const removal = await removalBy(kubernetes, node, taint);
-  if (removal)
-    throw new PreconditionFailed({ message: removal.message, remedy: { fix: KEEP_SATELLITE, next: 'retry' } });
+  if (!removal) return;
+  const { code, object, message } = removal;
+  throw refusalsAbout('storage')(code, { object, message, remedy: { fix: KEEP_SATELLITE, next: 'retry' } });
 }

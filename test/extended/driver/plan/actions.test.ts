@@ -251,7 +251,7 @@ describe('what an owner does in Proxmox', () => {
       `qm set ${vmId} --delete virtio1`,
     );
     for (const guard of [handOver, refuseDetachedDisks])
-      await assert.rejects(guard(writer, user), { message: /virtio1/, next: /qm reboot/ });
+      await assert.rejects(guard(writer, user), { message: /virtio1/, advice: /qm reboot/ });
     await run(`qm reboot ${vmId}`);
     assert.ok((await compare()).manualChanges.some(({ action }) => action === 'unused-disk'));
   });

@@ -6,16 +6,16 @@ import {
   isOnlyMember,
   memberAt,
   memberOf,
+  unclearMemberFindings,
   unhealthyMembers,
   voters,
 } from '../../../cluster/etcdView.js';
 import { keepsVm, leavesService } from '../../action.js';
-import { assertCanSpare, type Runner } from './etcdSpare.js';
-import { PreconditionFailed } from '../../../runtime/errors.js';
+import { spareFindings, type Runner } from './etcdSpare.js';
 import { type Finding, findingsAbout, type FindingOrList, type WithWayOut } from '../../../runtime/findings/finding.js';
 import type { ChangeForRules } from '../../request.js';
 import { proxOps } from '../../../runtime/findings/remedy.js';
-import { counted, ended, capitalized, sentence } from '../../../runtime/words.js';
+import { counted, ended, capitalized } from '../../../runtime/words.js';
 import { command, person } from '../../../runtime/findings/ways.js';
 import { type Diagnosed, firstCause } from '../../../diagnosis/cause.js';
 
@@ -75,26 +75,28 @@ function withoutMember(view: EtcdView, change: ChangeForRules, runner: Runner, c
   const { name, address, vmAddress = address } = change;
   if (address && vmAddress && vmAddress !== address && memberAt(view, vmAddress)?.hostname === name)
     return otherAddress(name, vmAddress);
-  try {
-    const named = view.members.find(({ hostname }) => hostname === name);
-    const member = address === undefined ? named : memberOf(view, { ...change, address });
-    assertCanSpare(view, member, change, runner);
-    return isOnlyMember(view, member) ? interruption(change) : [];
-  } catch (error) {
-    if (!(error instanceof PreconditionFailed)) throw error;
-    const usual =
-      view.members.length === 1
-        ? 'it is the only control plane: add another one first'
-        : 'repair the other members first';
-    const { expected, found, reason, next: remedy } = error;
-    const message = reason.includes(name) ? reason : `${name} cannot leave now. ${reason}`;
-    const other = voters(view).find((one) => one.hostname !== name && !isHealthy(view, one));
-    const way =
-      other && !remedy
-        ? becauseOf(other.hostname, message, causes)
-        : { message, next: person(remedy ? capitalized(remedy) : sentence(usual)) };
-    return blocker('etcd-member-needed', { node: name, object: 'etcd', expected, found, ...way });
-  }
+  const advise = (finding: Finding): Finding => withWayOut(finding, name, view, causes);
+  const unclear = address === undefined ? [] : unclearMemberFindings(view, { ...change, address });
+  if (unclear.length > 0) return unclear.map(advise);
+  const named = view.members.find(({ hostname }) => hostname === name);
+  const member = address === undefined ? named : memberOf(view, { ...change, address });
+  const needed = spareFindings(view, member, change, runner);
+  if (needed.length > 0) return needed.map(advise);
+  return isOnlyMember(view, member) ? interruption(change) : [];
+}
+
+/** A plan shows a finding without the name of a step before it, and knows why another member is not healthy. */
+function withWayOut(finding: Finding, node: string, view: EtcdView, causes: Diagnosed[]): Finding {
+  const message = finding.message.includes(node) ? finding.message : `${node} cannot leave now. ${finding.message}`;
+  const about = { ...finding, node, message };
+  if (finding.next) return { ...about, next: { ...finding.next, text: capitalized(finding.next.text) } };
+  const other = voters(view).find((one) => one.hostname !== node && !isHealthy(view, one));
+  if (other) return { ...about, ...becauseOf(other.hostname, message, causes) };
+  const usual =
+    view.members.length === 1
+      ? 'It is the only control plane: add another one first.'
+      : 'Repair the other members first.';
+  return { ...about, next: person(usual) };
 }
 
 function otherAddress(node: string, present: string): Finding {

@@ -1,10 +1,17 @@
-import { assertMayReboot, assertQuorumWithout, type EtcdView, isOnlyMember } from '../../../cluster/etcdView.js';
+import {
+  type EtcdView,
+  findingsDuringReboot,
+  findingsWithout,
+  isOnlyMember,
+  memberNeeded,
+} from '../../../cluster/etcdView.js';
 import type { EtcdMember } from '../../../clients/talosOutput.js';
 import type { Environment } from '../../../runtime/contract/runContext.js';
 import { keepsVm } from '../../action.js';
 import type { ChangeForRules } from '../../request.js';
-import { PreconditionFailed } from '../../../runtime/errors.js';
 import { proxOps } from '../../../runtime/findings/remedy.js';
+import type { Finding } from '../../../runtime/findings/finding.js';
+import { person } from '../../../runtime/findings/ways.js';
 
 /** What runs a change. */
 export interface Runner {
@@ -22,23 +29,25 @@ export function temporaryHost({ CI = '', KUBERNETES_SERVICE_HOST: pod = '' }: En
 
 /**
  * A member may go if the others keep a quorum. The only member may go, too, if its data comes back: because its machine keeps
- * its disk, or because prox-ops restores a snapshot on the next VM. @throws PreconditionFailed if etcd cannot spare the member.
+ * its disk, or because prox-ops restores a snapshot on the next VM.
  */
-export function assertCanSpare(
+export function spareFindings(
   view: EtcdView,
   member: EtcdMember | undefined,
   change: ChangeForRules,
   runner: Runner,
-): void {
-  if (keepsVm(change)) return assertMayReboot(view, member);
+): Finding[] {
+  if (keepsVm(change)) return findingsDuringReboot(view, member);
   // No VM follows a removal, and a direct `pulumi up` could not resume an interrupted restore.
-  if (change.action === 'remove' || runner.isDirect) return assertQuorumWithout(view, member);
+  if (change.action === 'remove' || runner.isDirect) return findingsWithout(view, member);
 
-  assertMayReboot(view, member);
+  const findings = findingsDuringReboot(view, member);
+  if (findings.length > 0 || !isOnlyMember(view, member) || runner.temporaryHost === undefined) return findings;
   // Until the next VM runs, the computer of this run has the only copy of etcd.
-  if (isOnlyMember(view, member) && runner.temporaryHost !== undefined)
-    throw new PreconditionFailed({
+  return [
+    memberNeeded({
       message: `${change.name} cannot be replaced from ${runner.temporaryHost}, because it is the only control plane. Its etcd would be saved on a disk that ends with this run.`,
-      remedy: `run ${proxOps('roll')} on your own machine, at least for ${change.name}`,
-    });
+      next: person(`run ${proxOps('roll')} on your own machine, at least for ${change.name}`),
+    }),
+  ];
 }

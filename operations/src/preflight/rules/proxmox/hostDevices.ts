@@ -3,7 +3,8 @@ import type { MappingKind } from '../../../clients/proxmox/reads.js';
 import type { Step } from '../../../step/step.js';
 import { optionFamily } from '../../../vmOptions/optionTable.js';
 import type { VmOptions } from '../../../vmOptions/vmOptions.js';
-import { findingsAbout, refuseBlockers, type Finding } from '../../../runtime/findings/finding.js';
+import { findingsAbout, type Finding } from '../../../runtime/findings/finding.js';
+import { refuseBlockers } from '../../../runtime/findings/refusal.js';
 import { keepsVm, type WithAction } from '../../action.js';
 import type { NodeChange } from '../../request.js';
 import { ended } from '../../../runtime/words.js';
@@ -27,7 +28,7 @@ export function missingDevices(site: ProxmoxSite, vm: VmDevices): Finding[] {
 
 /**
  * Call before a VM is deleted or shut down. A running VM survives the loss of a device, but Proxmox starts none without it.
- * @param next the options with which it will start. @throws PreconditionFailed.
+ * @param next the options with which it will start. @throws Refusal.
  */
 export async function refuseAbsentDevices(
   { session, node, ctx }: Step,

@@ -1,7 +1,6 @@
 import type { Node } from '../../../clients/kubernetesObjects.js';
 import type { Settings } from '../../../runtime/contract/contract.js';
 import type { Step } from '../../../step/step.js';
-import { PreconditionFailed } from '../../../runtime/errors.js';
 import { optionFamily } from '../../../vmOptions/optionTable.js';
 import { deviceId, devicesIn, type OptionDifference, vmDifferences } from '../../../vmOptions/vmDifferences.js';
 import { liveOptions } from '../../../vmOptions/vmOptions.js';
@@ -11,6 +10,7 @@ import { type Finding, type FindingOrList, findingsAbout, type Ways } from '../.
 import { howToAccept } from '../../../runtime/findings/remedy.js';
 import { person, choiceOf } from '../../../runtime/findings/ways.js';
 import { aboutSetting } from '../../../runtime/findings/subject.js';
+import { refuseBlockers } from '../../../runtime/findings/refusal.js';
 
 const { blocker, warning } = findingsAbout('node');
 
@@ -60,7 +60,7 @@ export function lostSettingFindings(
 
 /**
  * The same for the first step of a replacement, which a plain `pulumi up` runs, too. A step does not get the state of the VM,
- * so it compares only which devices exist. @throws PreconditionFailed.
+ * so it compares only which devices exist. @throws Refusal.
  */
 export async function refuseLostDevices({ session, node, settings, ctx, report }: Step, nodes: Node[]): Promise<void> {
   if (ctx.keepsVm || !ctx.devices) return;
@@ -74,7 +74,7 @@ export async function refuseLostDevices({ session, node, settings, ctx, report }
       toKeep: 'add the lines that npx prox-ops plan shows',
     }));
   for (const lost of lostSettingFindings({ node: node.name, topic: 'proxmox' }, differences, nodes, settings)) {
-    if (lost.severity === 'blocker') throw new PreconditionFailed({ message: lost.message, remedy: lost.next?.text });
+    refuseBlockers([lost]);
     report(`the next VM lacks ${lost.object}: ${lost.found}`);
   }
 }

@@ -44,7 +44,7 @@ async function disksToSave(api: Reader, vm: NodeVm): Promise<string[]> {
   return keys.filter((key) => key in options && !options[key]?.['serial']?.startsWith(SCRATCH));
 }
 
-/** Call for a VM that will be deleted. @throws PreconditionFailed. @throws ProxmoxError if Proxmox cannot show it. */
+/** Call for a VM that will be deleted. @throws Refusal. @throws ProxmoxError if Proxmox cannot show it. */
 export async function refuseLostContents({ session, node, settings }: Step): Promise<void> {
   // Its snapshots were lost with its system disk.
   if (settings.goneNodes?.includes(node.name)) return;

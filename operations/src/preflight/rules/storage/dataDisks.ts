@@ -1,15 +1,17 @@
 import { machines } from '../../../clients/proxmox/guests.js';
 import { ProxmoxError } from '../../../clients/proxmox/request.js';
-import { handOverProblem, HasSnapshots } from '../../../dataDisk/handOver.js';
+import { handOverProblem } from '../../../dataDisk/handOver.js';
 import type { Api, DiskUser } from '../../../dataDisk/holder.js';
 import { checkSaving } from '../../../dataDisk/ownedDisk.js';
-import { PreconditionFailed } from '../../../runtime/errors.js';
+import { refusalsAbout, Refusal } from '../../../runtime/findings/refusal.js';
+import { aboutNode } from '../../../runtime/findings/subject.js';
 import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
-import { person } from '../../../runtime/findings/ways.js';
 import { capitalized, ended } from '../../../runtime/words.js';
 import { replacesVm } from '../../action.js';
 import type { NodeChange } from '../../request.js';
 import { planKeepsDisk } from './plannedFate.js';
+
+const refusal = refusalsAbout('storage');
 
 const { blocker } = findingsAbout('storage');
 
@@ -20,8 +22,10 @@ export async function dataDiskFindings(api: Api, cluster: string, changes: NodeC
     const user = { cluster, node, vmId, host: await hostOf(api, change), slots: dataSlots };
     const problem = await findProblem(api, user, change).catch((error: unknown) => unreadDisk(api, user, error));
     if (!problem) return [];
-    const { message, next = '' } = problem;
-    const way = problem instanceof HasSnapshots ? problem.way : person(capitalized(next));
+    const { message, advice = '', findings } = problem;
+    // A script may remove snapshots. Any other problem needs a person.
+    const removal = findings.find(({ code }) => code === 'vm-has-snapshots')?.next;
+    const way = { ...removal, text: capitalized(removal?.text ?? advice) };
     return [blocker('data-disk-not-transferable', { node, object: 'data disk', message, next: way })];
   });
   return (await Promise.all(found)).flat();
@@ -34,7 +38,7 @@ async function hostOf(api: Api, { vmId, vmHost, host }: NodeChange): Promise<str
   return vmHost ?? host ?? (await listed()) ?? '';
 }
 
-async function findProblem(api: Api, user: DiskUser, change: NodeChange): Promise<PreconditionFailed | undefined> {
+async function findProblem(api: Api, user: DiskUser, change: NodeChange): Promise<Refusal | undefined> {
   if (!replacesVm(change) && change.action !== 'remove') return undefined;
   if (planKeepsDisk(change)) return handOverProblem(api, user);
   if (!change.dataDisk || change.isVmGone) return undefined;
@@ -42,17 +46,18 @@ async function findProblem(api: Api, user: DiskUser, change: NodeChange): Promis
     await checkSaving(api, user);
     return undefined;
   } catch (error) {
-    if (error instanceof PreconditionFailed) return error;
+    if (error instanceof Refusal) return error;
     throw error;
   }
 }
 
 /** What cannot be read now would stop the run at this node. A VM that is gone, and a token that may only read, are no such case. */
-async function unreadDisk(api: Api, { node, vmId }: DiskUser, error: unknown): Promise<PreconditionFailed | undefined> {
+async function unreadDisk(api: Api, { node, vmId }: DiskUser, error: unknown): Promise<Refusal | undefined> {
   if (!(error instanceof ProxmoxError)) throw error;
   const rows = await machines(api).catch(ignoreProxmoxError);
   if (error.status === 403 || rows?.every(({ vmid }) => vmid !== vmId)) return undefined;
-  return new PreconditionFailed({
+  return refusal('vm-storage-unavailable', {
+    ...aboutNode(node),
     message: `${node} keeps its VM, because Proxmox does not show whether its data disk would outlive that: ${ended(error.message)}`,
     remedy: { fix: 'bring that host or storage back' },
   });

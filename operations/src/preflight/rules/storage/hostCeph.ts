@@ -3,7 +3,8 @@ import type { Proxmox } from '../../../clients/proxmox/client.js';
 import { ATTACHED, fileIn } from '../../../dataDisk/holder.js';
 import type { Settings } from '../../../runtime/contract/contract.js';
 import { listed } from '../../../runtime/errors.js';
-import { findingsAbout, refuseBlockers, type Finding } from '../../../runtime/findings/finding.js';
+import { findingsAbout, type Finding } from '../../../runtime/findings/finding.js';
+import { refuseBlockers } from '../../../runtime/findings/refusal.js';
 import { proxOps } from '../../../runtime/findings/remedy.js';
 import type { Step } from '../../../step/step.js';
 import {
@@ -93,7 +94,7 @@ export async function cephBeforeHostDrain(proxmox: Source, host: string, setting
   return [...onlyWarn(checks), ...(rebuilds ? [withoutNoout(host)] : [])];
 }
 
-/** The same rules for a step: before its host is drained, or its VM is deleted. @throws PreconditionFailed. */
+/** The same rules for a step: before its host is drained, or its VM is deleted. @throws Refusal. */
 export async function refuseWeakCeph({ session: { proxmox }, node, ctx, settings }: Step): Promise<void> {
   if (ctx.host !== undefined) refuseBlockers(await cephBeforeHostDrain(proxmox, ctx.host, settings));
   else if (!ctx.keepsVm) refuseBlockers(await cephBeforeDelete(proxmox, [node], settings));

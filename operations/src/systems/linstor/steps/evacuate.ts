@@ -4,7 +4,6 @@ import type { LinstorView } from '../placement.js';
 import { diskfulOn, findNamed, isLeftover, placeCounts, replicasToMove, resourcesOn } from '../rules.js';
 import { copySnapshots, dropSnapshots } from './snapshots.js';
 import { guardedPools } from '../../../runtime/contract/settings.js';
-import { PreconditionFailed } from '../../../runtime/errors.js';
 import type { PollResult } from '../../../runtime/time/waiting.js';
 import type { Step } from '../../../step/step.js';
 import { LINSTOR, LinstorSystem } from '../linstor.js';
@@ -16,12 +15,15 @@ import { waitUntilSettled } from './join.js';
 import { batchOf } from '../../../step/batch.js';
 import { excusedNodes } from '../../../node/brokenNodes.js';
 import { otherMembersOut, requireLease, recordProgress } from '../../../lease/rolloutLease.js';
-import { refuseBlockers } from '../../../runtime/findings/finding.js';
+import { refusalsAbout, refuseBlockers } from '../../../runtime/findings/refusal.js';
+import { aboutNode } from '../../../runtime/findings/subject.js';
+import { commandAfter } from '../../../runtime/findings/ways.js';
 import { trustedStorage } from '../../../storageSteps/stepStorage.js';
 import { linstorEvacuationFindings, faultFindings } from '../findings.js';
-import { proxOps } from '../../../runtime/findings/remedy.js';
 import { named, ended } from '../../../runtime/words.js';
 import { forgetLostNode } from './lostNode.js';
+
+const refusal = refusalsAbout('storage');
 
 /** LINSTOR needs another request when a replica in use stopped the first. */
 const EVACUATE_TRIES = 3;
@@ -63,15 +65,16 @@ export async function evacuateNode(step: Step): Promise<void> {
 
 /**
  * Anything left on a deleted machine becomes faulty in LINSTOR. The other members of a batch are deleted at the same
- * time, and their checks would fail on it. @throws PreconditionFailed when any resource is left, guarded or not.
+ * time, and their checks would fail on it. @throws Refusal when any resource is left, guarded or not.
  */
 async function assertNothingLeft(step: Step, linstor: Linstor): Promise<void> {
   const resources = await callController(step, () => linstor.resources());
   const left = resourcesOn(resources, step.node.name).map(({ name }) => name);
   if (left.length === 0) return;
-  throw new PreconditionFailed({
+  throw refusal('not-planned', {
+    ...aboutNode(step.node.name),
     message: `It cannot be replaced in a batch, because LINSTOR still has ${named(left)} on it.`,
-    remedy: `replace it alone: ${proxOps(`roll --nodes ${step.node.name}`)}`,
+    remedy: commandAfter('replace it alone', 'roll', '--nodes', step.node.name),
   });
 }
 
@@ -107,7 +110,10 @@ async function askToEvacuate(step: Step, linstor: Linstor): Promise<void> {
     if (errors.length === 0) return refuseUnplaced(step, linstor, entries);
     const inUse = errors.every((entry) => entry.number === LINSTOR_CODES.inUse);
     if (!inUse || attempt === EVACUATE_TRIES)
-      throw new PreconditionFailed({ message: `LINSTOR refused to evacuate the node: ${ended(answerText(errors))}` });
+      throw refusal('step-failed', {
+        ...aboutNode(step.node.name),
+        message: `LINSTOR refused to evacuate the node: ${ended(answerText(errors))}`,
+      });
     step.report(`LINSTOR reports a replica in use: ${answerText(errors)}; retrying`);
     await step.ctx.clock.delay(LINSTOR_POLL, step.ctx.signal);
   }
@@ -125,7 +131,8 @@ async function refuseUnplaced(step: Step, linstor: Linstor, entries: LinstorEntr
   const unguarded = resourcesOn(resources, step.node.name).filter(({ name }) => !guarded.includes(name));
   const serious = staying.filter((entry) => !unguarded.some(({ name }) => entry.message.includes(`'${name}'`)));
   if (serious.length > 0)
-    throw new PreconditionFailed({
+    throw refusal('linstor-no-target', {
+      ...aboutNode(step.node.name),
       message: `LINSTOR has no new place for some of them: ${ended(answerText(serious))}`,
     });
   step.report(`unguarded replicas stay on the node: ${answerText(staying)}`);

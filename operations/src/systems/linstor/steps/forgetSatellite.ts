@@ -1,11 +1,14 @@
 import { answerText, type Linstor } from '../client/client.js';
 import { fenced } from '../../../lease/rolloutLease.js';
-import { PreconditionFailed } from '../../../runtime/errors.js';
 import type { PollResult } from '../../../runtime/time/waiting.js';
 import { ended, named } from '../../../runtime/words.js';
+import { refusalsAbout } from '../../../runtime/findings/refusal.js';
+import { aboutNode } from '../../../runtime/findings/subject.js';
 import { expectWithin, type Step } from '../../../step/step.js';
 import { diskfulOn } from '../rules.js';
 import { callController, guardedLinstor, LINSTOR_POLL } from './guard.js';
+
+const refusal = refusalsAbout('storage');
 
 /** Seconds for LINSTOR to notice that a satellite is gone. */
 const SATELLITE_GONE = 120;
@@ -24,7 +27,8 @@ export async function forgetSatellite(
   const entries = await fenced(step, () => linstor.lose(step.node.name));
   const left = await callController(step, () => linstor.node(step.node.name));
   if (left)
-    throw new PreconditionFailed({
+    throw refusal('step-failed', {
+      ...aboutNode(step.node.name),
       message: `LINSTOR did not remove the node ${step.node.name}: ${ended(answerText(entries))}`,
     });
   step.report('LINSTOR node removed');
@@ -37,7 +41,7 @@ export async function refuseReplicas(step: Step, linstor: Linstor): Promise<void
   if (held.length === 0) return;
   const message = `The LINSTOR node ${step.node.name} still has a replica of ${named(held.map(({ name }) => name))}.`;
   const fix = `check that other nodes have enough replicas, then run: linstor node lost ${step.node.name}`;
-  throw new PreconditionFailed({ message, remedy: { fix, next: 'retry' } });
+  throw refusal('linstor-still-in-use', { ...aboutNode(step.node.name), message, remedy: { fix, next: 'retry' } });
 }
 
 async function waitUntilSatelliteOffline(step: Step, linstor: Linstor): Promise<void> {

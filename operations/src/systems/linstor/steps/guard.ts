@@ -2,11 +2,15 @@ import { type Linstor, LinstorUnreachable } from '../client/client.js';
 import type { LinstorEntry, LinstorNode } from '../client/types.js';
 import { hasFlag } from '../rules.js';
 import { DEFAULT_SETTINGS } from '../../../runtime/contract/settings.js';
-import { messageOf, onError, PreconditionFailed } from '../../../runtime/errors.js';
+import { messageOf, onError } from '../../../runtime/errors.js';
+import { refusalsAbout, type Refusal } from '../../../runtime/findings/refusal.js';
+import { aboutNode } from '../../../runtime/findings/subject.js';
 import type { PollResult } from '../../../runtime/time/waiting.js';
 import { expectWithin, waitFor, type TimedWait, type Step } from '../../../step/step.js';
 import type { StorageSource } from '../../../storage/backend.js';
 import { readView } from '../placement.js';
+
+const refusal = refusalsAbout('storage');
 
 /** LINSTOR has no events for sync progress or satellite connections, so it is polled. Milliseconds. */
 export const LINSTOR_POLL = 1_000;
@@ -19,7 +23,7 @@ export function guardedLinstor(step: Step): Linstor | undefined {
   return step.settings.linstorGuardEnabled ? linstor : undefined;
 }
 
-/** See `StorageSource`. @throws PreconditionFailed when the controller does not answer for `seconds`. */
+/** See `StorageSource`. @throws Refusal when the controller does not answer for `seconds`. */
 export async function viewFor(step: Step, seconds = reachTimeout(step)): ReturnType<StorageSource['linstor']> {
   const linstor = guardedLinstor(step);
   if (linstor) return await callController(step, () => readView(linstor), seconds);
@@ -33,7 +37,7 @@ function reachTimeout(step: Step): number {
 
 /**
  * Calls the controller and retries while it does not answer: the drain may have just moved its pod.
- * @throws PreconditionFailed when it does not answer for `seconds`.
+ * @throws Refusal when it does not answer for `seconds`.
  */
 export function callController<T>(step: Step, ask: () => Promise<T>, seconds = reachTimeout(step)): Promise<T> {
   const look = async (): Promise<PollResult<T>> => ({ done: await ask() });
@@ -48,13 +52,14 @@ export function callController<T>(step: Step, ask: () => Promise<T>, seconds = r
   });
 }
 
-function unreachable(found: string, seconds: number): PreconditionFailed {
-  return new PreconditionFailed({
+function unreachable(found: string, seconds: number): Refusal {
+  return refusal('unreachable', {
+    object: 'the LINSTOR controller',
     message: `No node is safe to delete, because the LINSTOR controller has not answered for ${seconds} s (${found}).`,
   });
 }
 
-/** Polls LINSTOR. It may not answer for a short time. @throws PreconditionFailed after the timeout. */
+/** Polls LINSTOR. It may not answer for a short time. @throws Refusal after the timeout. */
 export function waitForLinstor<T>(step: Step, { look, ...deadline }: TimedWait<T>): Promise<T> {
   return expectWithin(step, { ...deadline, every: LINSTOR_POLL, look: toleratingNoAnswer(step, look) });
 }
@@ -65,7 +70,7 @@ export function waitForEvacuation<T>(step: Step, failure: string, look: () => Pr
   return waitForLinstor(step, { failure, setting: 'linstor.evacuationTimeout', timeout, endsAfterCtrlC: true, look });
 }
 
-/** For one wait. The result throws PreconditionFailed when the controller has not answered for the reach timeout. */
+/** For one wait. The result throws Refusal when the controller has not answered for the reach timeout. */
 function toleratingNoAnswer<T>(step: Step, look: () => Promise<PollResult<T>>): () => Promise<PollResult<T>> {
   const { clock } = step.ctx;
   let since: number | undefined;
@@ -89,12 +94,12 @@ export function errorsOf(entries: LinstorEntry[]): LinstorEntry[] {
 }
 
 /**
- * @throws PreconditionFailed for a node that LINSTOR has evicted: its replicas are inactive until an operator restores
+ * @throws Refusal for a node that LINSTOR has evicted: its replicas are inactive until an operator restores
  * it.
  */
 export function refuseEvicted(node: LinstorNode): void {
   if (!hasFlag(node, 'EVICTED')) return;
   const fix = `find out why, then run: linstor node restore ${node.name}`;
   const message = `LINSTOR has evicted the node ${node.name} (flags ${node.flags?.join(', ')}), so its replicas are inactive.`;
-  throw new PreconditionFailed({ message, remedy: { fix } });
+  throw refusal('linstor-satellite-flagged', { ...aboutNode(node.name), message, remedy: { fix } });
 }

@@ -1,7 +1,7 @@
 import { answerText, type Linstor } from '../client/client.js';
 import { readSatellites } from '../placement.js';
 import { faults, hasFlag, isLeftover, leftToSync, nodeFaults, unsettled } from '../rules.js';
-import { listed, messageOf, PreconditionFailed } from '../../../runtime/errors.js';
+import { listed, messageOf } from '../../../runtime/errors.js';
 import type { PollResult } from '../../../runtime/time/waiting.js';
 import { StoppedWaiting, type Step } from '../../../step/step.js';
 import { waitForLinstor, guardedLinstor, callController, refuseEvicted } from './guard.js';
@@ -14,14 +14,18 @@ import { absentNodes, excusedNodes } from '../../../node/brokenNodes.js';
 import { Downloads } from '../../../node/downloads.js';
 import { fenced, requireLease, recordProgress } from '../../../lease/rolloutLease.js';
 import { counted, ended } from '../../../runtime/words.js';
+import { refusalsAbout } from '../../../runtime/findings/refusal.js';
+import { aboutNode } from '../../../runtime/findings/subject.js';
 import { readLostReplicas, replaceLostReplicas } from './lostNode.js';
+
+const refusal = refusalsAbout('storage');
 
 /** Milliseconds that a fault may last while nothing moves. After that LINSTOR will not repair it without help. */
 const FAULTY_AT_REST = 60_000;
 /** Milliseconds for a satellite without data to connect. Its node may no longer run one. */
 const EMPTY_SATELLITE_CONNECTS = 180_000;
 
-/** Waits until LINSTOR moves no data and reports no fault. @throws PreconditionFailed with what is left. */
+/** Waits until LINSTOR moves no data and reports no fault. @throws Refusal with what is left. */
 export async function waitUntilSettled(step: Step, linstor: Linstor, when: string): Promise<void> {
   const { clock } = step.ctx;
   const away = [step.node.name, ...(await excusedNodes(step))];
@@ -42,7 +46,10 @@ export async function waitUntilSettled(step: Step, linstor: Linstor, when: strin
     if (wrong.length === 0) return { done: undefined };
     restedAt ??= clock.elapsed();
     if (clock.elapsed() - restedAt >= FAULTY_AT_REST)
-      throw new PreconditionFailed({ message: `LINSTOR has faults ${when}: ${ended(listed(wrong))}` });
+      throw refusal('linstor-faulty', {
+        object: 'LINSTOR',
+        message: `LINSTOR has faults ${when}: ${ended(listed(wrong))}`,
+      });
     return { waiting: `LINSTOR has faults: ${listed(wrong, 3)}` };
   };
   const timeout = step.settings.linstorSettleTimeout;
@@ -134,7 +141,7 @@ async function restoreNode(step: Step, linstor: Linstor): Promise<void> {
   if (node && hasFlag(node, 'EVACUATE', 'EVICTED')) {
     const message = `LINSTOR did not end the evacuation: the node still has the flags ${node.flags?.join(', ')} (LINSTOR answered: ${answerText(entries)}).`;
     const fix = `end it yourself: linstor node restore ${step.node.name}`;
-    throw new PreconditionFailed({ message, remedy: { fix } });
+    throw refusal('linstor-satellite-flagged', { ...aboutNode(step.node.name), message, remedy: { fix } });
   }
   await recordProgress(step, { evacuated: false });
   step.report('the evacuation has ended in LINSTOR');
@@ -161,7 +168,7 @@ export async function undoEvacuation(step: Step): Promise<string> {
   }
 }
 
-/** @throws PreconditionFailed when a resource has fewer replicas than before the replacement. */
+/** @throws Refusal when a resource has fewer replicas than before the replacement. */
 async function assertReplicaCounts(step: Step, linstor: Linstor, before: Record<string, number>): Promise<void> {
   const lost = (await readLostReplicas(step, linstor, before)).map(
     ({ name, has, wanted }) => `${name} has ${has} of ${counted(wanted, 'replica')}`,
@@ -170,5 +177,5 @@ async function assertReplicaCounts(step: Step, linstor: Linstor, before: Record<
   const fix =
     'free space in a pool or add a node. To see why LINSTOR places none: linstor resource create --auto-place +1 RESOURCE';
   const message = `LINSTOR has fewer replicas than before: ${listed(lost)}.`;
-  throw new PreconditionFailed({ message, remedy: { fix } });
+  throw refusal('linstor-no-target', { object: 'LINSTOR', message, remedy: { fix } });
 }

@@ -1,7 +1,7 @@
 import { answerText, type Linstor } from '../client/client.js';
 import { fenced, recordProgress } from '../../../lease/rolloutLease.js';
-import { PreconditionFailed } from '../../../runtime/errors.js';
-import { refuseBlockers } from '../../../runtime/findings/finding.js';
+import { refusalsAbout, refuseBlockers } from '../../../runtime/findings/refusal.js';
+import { aboutNode } from '../../../runtime/findings/subject.js';
 import { counted, ended } from '../../../runtime/words.js';
 import type { Step } from '../../../step/step.js';
 import { lostNodeFindings } from '../findings.js';
@@ -10,9 +10,11 @@ import { diskfulOn, placeCounts } from '../rules.js';
 import { errorsOf, callController } from './guard.js';
 import { addOnOtherHost } from './otherHosts.js';
 
+const refusal = refusalsAbout('storage');
+
 /**
  * A node that has lost its disk with its VM cannot be evacuated, and its replicas would stay faulty for ever. So LINSTOR
- * forgets them. @throws PreconditionFailed if one of them is the last copy, which a backup may still bring back.
+ * forgets them. @throws Refusal if one of them is the last copy, which a backup may still bring back.
  */
 export async function forgetLostNode(step: Step, linstor: Linstor, view: LinstorView): Promise<void> {
   const { name } = step.node;
@@ -23,7 +25,10 @@ export async function forgetLostNode(step: Step, linstor: Linstor, view: Linstor
   // LINSTOR refuses this while the satellite is online.
   const errors = errorsOf(await fenced(step, () => linstor.lose(name)));
   if (errors.length > 0)
-    throw new PreconditionFailed({ message: `LINSTOR refused to forget the node: ${ended(answerText(errors))}` });
+    throw refusal('step-failed', {
+      ...aboutNode(step.node.name),
+      message: `LINSTOR refused to forget the node: ${ended(answerText(errors))}`,
+    });
   step.report(`LINSTOR has forgotten the node and its ${counted(length, 'replica')}, which other nodes have, too`);
 }
 

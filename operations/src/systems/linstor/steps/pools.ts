@@ -11,7 +11,7 @@ import { named } from '../../../runtime/words.js';
  * Waits until the storage pools of a replaced node have capacity. Its new disks are blank, but LINSTOR still lists the
  * old pools. The Piraeus operator creates a volume group only if LINSTOR has no such pool, so the empty entry of a pool
  * that it manages is deleted first. On a kept data disk the pool exists: without capacity, the disk is missing.
- * @param kept the pools are on a kept data disk. @throws PreconditionFailed when a pool stays without capacity.
+ * @param kept the pools are on a kept data disk. @throws Refusal when a pool stays without capacity.
  */
 export async function waitForPools(step: Step, linstor: Linstor, kept: boolean): Promise<void> {
   const deleted = new Set<string>();

@@ -1,7 +1,7 @@
 import { answerText, type Linstor } from '../client/client.js';
 import type { LinstorSnapshot } from '../client/types.js';
 import { fenced } from '../../../lease/rolloutLease.js';
-import { listed, PreconditionFailed } from '../../../runtime/errors.js';
+import { listed } from '../../../runtime/errors.js';
 import { ended } from '../../../runtime/words.js';
 import { batchOf } from '../../../step/batch.js';
 import type { Step } from '../../../step/step.js';
@@ -26,15 +26,17 @@ import {
 } from '../snapshots.js';
 import { holdSettings } from '../../../storageSteps/storageSettings.js';
 import { errorsOf, callController, waitForEvacuation } from './guard.js';
-import { refuseBlockers } from '../../../runtime/findings/finding.js';
+import { refusalsAbout, refuseBlockers } from '../../../runtime/findings/refusal.js';
 import { snapshotFindings } from '../snapshotFindings.js';
+
+const refusal = refusalsAbout('storage');
 
 /*
  * LINSTOR's own evacuation copies snapshots while the new replicas still synchronise. It aborts such a copy, and then deletes
  * the snapshot on all nodes. So last copies are copied first, while every replica is UpToDate, and the evacuation copies none.
  */
 
-/** Copies the snapshots that no other node has. @throws PreconditionFailed without consent, and at the first failure. */
+/** Copies the snapshots that no other node has. @throws Refusal without consent, and at the first failure. */
 export async function copySnapshots(step: Step, linstor: Linstor, before: LinstorView): Promise<void> {
   const { name: node } = step.node;
   const batch = batchOf(step);
@@ -60,7 +62,7 @@ export async function keepSnapshotsInPlace(step: Step, linstor: Linstor): Promis
     ]);
 }
 
-/** @throws PreconditionFailed unless the copy is complete. */
+/** @throws Refusal unless the copy is complete. */
 async function send(
   step: Step,
   linstor: Linstor,
@@ -73,14 +75,19 @@ async function send(
   const errors = errorsOf(await fenced(step, () => linstor.copySnapshot(OWN_CLUSTER, snapshot, copy)));
   if (wasCopiedFrom(intactSnapshot(await atRest(step, linstor), name), copy.from)) return;
   const message = `The LINSTOR snapshot ${name} would be lost, because only ${step.node.name} has it, and LINSTOR did not copy it (${answerText(errors)}).`;
-  throw new PreconditionFailed({ message, remedy: { fix: 'remove the cause, or delete the snapshot' } });
+  throw refusal('linstor-only-snapshot', {
+    object: `snapshot ${name}`,
+    message,
+    remedy: { fix: 'remove the cause, or delete the snapshot' },
+  });
 }
 
-/** @throws PreconditionFailed if it is lost or damaged. */
+/** @throws Refusal if it is lost or damaged. */
 function intactSnapshot(view: LinstorView, name: string): LinstorSnapshot {
   const snapshot = view.snapshots.find((one) => snapshotName(one) === name);
   if (!snapshot || isDeleted(snapshot))
-    throw new PreconditionFailed({
+    throw refusal('linstor-snapshot-gone', {
+      object: `snapshot ${name}`,
       message: `The LINSTOR snapshot ${name} is gone. Unless you have deleted it, its copy has failed, and LINSTOR has deleted it on all nodes. No further snapshot was copied.`,
       remedy: {
         fix: 'look for the cause with "linstor error-reports list", and remove that snapshot from rollout.expendableVolumes',
@@ -88,7 +95,11 @@ function intactSnapshot(view: LinstorView, name: string): LinstorSnapshot {
     });
   if (!isDamaged(snapshot)) return snapshot;
   const message = `LINSTOR could not copy the snapshot ${name}.`;
-  throw new PreconditionFailed({ message, remedy: { fix: WAY_OUT_OF_DAMAGE } });
+  throw refusal('linstor-snapshot-at-risk', {
+    object: `snapshot ${name}`,
+    message,
+    remedy: { fix: WAY_OUT_OF_DAMAGE },
+  });
 }
 
 /** Deletes the node's copies of the snapshots that other nodes have. LINSTOR would list them even on an empty disk. */
@@ -101,7 +112,7 @@ export async function dropSnapshots(step: Step, linstor: Linstor): Promise<void>
     const errors = errorsOf(await fenced(step, () => linstor.deleteSnapshotCopy(snapshot, node)));
     if (errors.length === 0) continue;
     const message = `LINSTOR did not delete the copy of the snapshot ${snapshotName(snapshot)} on ${node}: ${ended(answerText(errors))}`;
-    throw new PreconditionFailed({ message });
+    throw refusal('step-failed', { object: `snapshot ${snapshotName(snapshot)}`, message });
   }
 }
 

@@ -1,7 +1,7 @@
 import { replacedDisks } from '../check.js';
 import { KubernetesError } from '../../../clients/kubernetes.js';
 import type { Metadata, Node } from '../../../clients/kubernetesObjects.js';
-import { messageOf, PreconditionFailed } from '../../../runtime/errors.js';
+import { messageOf } from '../../../runtime/errors.js';
 import type { PollResult, WaitTimeout } from '../../../runtime/time/waiting.js';
 import type { DataLocation } from '../../../storage/backend.js';
 import { isOnDataDisk, mayBeOnDataDisk } from '../../../storage/dataDisk.js';
@@ -23,6 +23,8 @@ import { keptPlacesOf } from '../../../storageSteps/keptStorage.js';
 import { stepKeepsDisk } from '../../../storageSteps/stepFate.js';
 import { fenced, recordProgress, requireLease } from '../../../lease/rolloutLease.js';
 import { named } from '../../../runtime/words.js';
+import { refusalsAbout } from '../../../runtime/findings/refusal.js';
+import { aboutNode } from '../../../runtime/findings/subject.js';
 import { ClusterView } from '../../../cluster/view.js';
 
 /** Seconds for Longhorn's manager to start on the new machine, look at its disks, and accept the changes. */
@@ -61,7 +63,7 @@ export async function noteDeletedDisks(step: Step, node: Node | undefined): Prom
 
 /**
  * Longhorn never uses a directory again whose disk was replaced by an empty one, until its entry is recreated. After a
- * timeout, the health check names the disk. @throws PreconditionFailed, see `removeReplicas`.
+ * timeout, the health check names the disk. @throws Refusal, see `removeReplicas`.
  */
 export async function renewDisks(step: Step): Promise<void> {
   const { longhornDisks: deleted } = (await requireLease(step)).progress;
@@ -112,7 +114,7 @@ async function renewDisk(step: Step, node: LonghornNode, [name, status]: [string
   step.report(`Longhorn can use the new disk in ${disk.path}`);
 }
 
-/** @throws PreconditionFailed if Longhorn refuses to delete the last replica of a volume. Only the user may delete that. */
+/** @throws Refusal if Longhorn refuses to delete the last replica of a volume. Only the user may delete that. */
 async function removeReplicas(step: Step, lost: Replica[], all: Replica[]): Promise<void> {
   const { kubernetes } = step.session;
   const refused: Metadata[] = [];
@@ -133,7 +135,8 @@ async function removeReplicas(step: Step, lost: Replica[], all: Replica[]): Prom
   const volumes = refused
     .map((volume) => `${longhornVolumeIdentity(volume, cluster).name} (Longhorn volume ${volume.name})`)
     .join(', ');
-  throw new PreconditionFailed({
+  throw refusalsAbout('storage')('lost-volume-in-the-way', {
+    ...aboutNode(step.node.name),
     message: `Longhorn cannot use the new disk of ${step.node.name}, because it still lists the last replica of ${volumes}, which was deleted with the old disk.`,
     remedy: { fix: `delete the claim and the volume of ${volumes}` },
   });

@@ -99,13 +99,7 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
       ),
     ];
   }),
-  'volume unavailable': {
-    layer: 'disks',
-    tell: (about) => {
-      const place = { vmId: about.node.member.vm?.vmId ?? 0, host: hostOf(about) };
-      return describeUnavailableVolume(nameOf(about), place, valueOf(about.node.vm)!.unavailableVolume!);
-    },
-  },
+  'volume unavailable': { layer: 'disks', tell: describeVolume },
   'vm missing': down('power', (about) => {
     const stranger = strangerInTheWay(about.facts, about.node.member);
     if (stranger)
@@ -125,16 +119,22 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
     const purpose = state === 'io-error' ? 'resume it once its storage has room and works' : 'resume it';
     return [`${vmOf(about)} is paused${state === 'paused' ? '' : ` (${state})`}`, qm(about, purpose, 'resume')];
   }),
-  'vm hibernates': down('power', (about) => [`${vmOf(about)} hibernates`, qm(about, 'wake it', 'start')]),
+  'vm hibernates': down('power', (about) => [
+    `${vmOf(about)} hibernates`,
+    withVolumeFirst(about, qm(about, 'wake it', 'start')),
+  ]),
   'etcd too old': down('power', (about) => [
     resetOf(about),
     newVm(about, 'give it a new VM, because its copy of etcd is too old'),
   ]),
   'vm stopped': down('power', (about) => [
     valueOf(about.node.vm)?.wasReset ? resetOf(about) : `${vmOf(about)} is stopped`,
-    command(
-      `start ${about.found.filter(({ kind }) => kind === 'vm stopped').length > 1 ? 'the stopped nodes' : 'it'}`,
-      'start',
+    withVolumeFirst(
+      about,
+      command(
+        `start ${about.found.filter(({ kind }) => kind === 'vm stopped').length > 1 ? 'the stopped nodes' : 'it'}`,
+        'start',
+      ),
     ),
   ]),
   // Like a VM that is off, it will not answer later.
@@ -231,6 +231,18 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
     return [`${nameOf(about)} has ${named(pressures)}${conditionOf(about, pressures[0])}`, relief(about, pressures)];
   }),
 };
+
+function describeVolume(about: Case): RowDetails {
+  const place = { vmId: about.node.member.vm?.vmId ?? 0, host: hostOf(about) };
+  return describeUnavailableVolume(nameOf(about), place, valueOf(about.node.vm)!.unavailableVolume!);
+}
+
+/** Proxmox starts no VM that lacks a volume, such as the ISO in its CD drive. Other findings quote only this way out. */
+function withVolumeFirst(about: Case, start: WayOut): WayOut {
+  if (!about.found.some(({ kind, node }) => kind === 'volume unavailable' && node === about.node)) return start;
+  const { message, next } = describeVolume(about);
+  return inSequence({ ...next, text: `${message} ${next.text}` }, start);
+}
 
 function down(layer: CauseRow<Case>['layer'], tell: (about: Case) => [because: string, way: WayOut]): CauseRow<Case> {
   return {

@@ -5,6 +5,7 @@ import type { DiagnosisFacts, NodeFacts } from '../../../operations/src/diagnosi
 import { causeFindings } from '../../../operations/src/diagnosis/gates';
 import { gatedChanges } from '../../../operations/src/preflight/causes';
 import type { PreflightRequest } from '../../../operations/src/preflight/request';
+import { valueOf } from '../../../operations/src/runtime/read';
 import { manualChange } from '../../../driver/plan/drift/manualChange';
 
 const ETCD = { id: 'a1', leader: 'a1', raftIndex: 1, raftAppliedIndex: 1, learner: false, errors: '' };
@@ -50,6 +51,17 @@ describe('the causes of a cluster', () => {
       { w1: [], w2: ['Ready', 'DiskPressure'] },
     );
     assert.deepEqual(kinds(facts), ['w1: disk changed', 'w1: vm paused', 'all: etcd full', 'w2: pressure']);
+  });
+
+  it('advise to eject a missing ISO before a stopped VM is started', () => {
+    const unavailableVolume = { key: 'ide0', volume: 'nas:iso/rescue.iso', is: 'medium', why: 'deleted' } as const;
+    const facts = factsOf({ w1: { vm: { value: { unavailableVolume } } } }, { w1: [], w2: [] });
+    for (const guest of valueOf(facts.proxmox)!.guests) guest.running = guest.name === 'c1';
+    const [withIso, other] = causesOf(facts).filter(({ cause }) => cause.kind === 'vm stopped');
+    assert.deepEqual(withIso?.next.first, [['qm', 'set', '1', '--ide0', 'none,media=cdrom']]);
+    assert.deepEqual([withIso.next.host, withIso.next.command], ['w1', ['prox-ops', 'start']]);
+    assert.match(withIso.next.text, /rescue\.iso.*To eject it.*\nTo start/);
+    assert.doesNotMatch(other?.next.text ?? assert.fail('w2 is not stopped'), /eject/);
   });
 
   it('blame no machine if nothing answers this one', () => {

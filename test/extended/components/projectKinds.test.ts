@@ -72,6 +72,10 @@ describe('a preview with the policies, in a project', function () {
     const text = /```yaml\n([^]*?)```/.exec(readPage('../README.md'))![1]!;
     const stack = parseDocument(text.replaceAll('192.168.1.', '127.20.1.'));
     stack.setIn(['config', 'prox-ops:talos', 'imageFactory'], 'https://127.20.1.2');
+    // The policy address-fixed accepts such a VM only if the pack has got the stack's configuration.
+    stack.setIn(['config', 'prox-ops:cluster', 'dhcp'], true);
+    for (const [index, name] of ['ctrl-1', 'work-1', 'work-2'].entries())
+      stack.setIn(['config', 'prox-ops:nodes', name, 'mac'], `BC:24:11:00:00:0${index}`);
     return stack.toString();
   }
 

@@ -53,25 +53,17 @@ export function vmGuards(
   const canBeCreated = resourceHook(
     'vm-id-is-free',
     async ({ name: resource, newInputs }: HookArgs) => {
-      const { assertDisksAreFree, assertHostHasParts, assertIdIsFree, freeCloudInitDrive, previewIdIsOurs } =
-        operations();
-      const vm = guardedVm(newInputs, resource);
-      const { acceptUsedIds, planOnly } = runContext();
-      if (!pulumi.runtime.isDryRun()) {
-        await assertIdIsFree(await access(), vm);
-        await assertDisksAreFree(await access(), vm);
-        const removed = await freeCloudInitDrive(await access(), vm, false);
-        if (removed !== undefined)
-          await pulumi.log.info(`[${vm.node}] deleted the leftover cloud-init drive ${removed}`);
-      } else if (acceptUsedIds !== true) {
-        const unknown = await previewIdIsOurs(await access(), vm);
-        if (unknown !== undefined) return pulumi.log.warn(unknown);
-        await freeCloudInitDrive(await access(), vm, true);
-        const warning = planOnly ? undefined : await warningFor(await access(), newInputs).catch(() => undefined);
-        if (warning !== undefined) await pulumi.log.warn(warning);
+      const [proxmox, vm] = [await access(), guardedVm(newInputs, resource)];
+      switch (occasion()) {
+        case 'update':
+          return prepareCreation(proxmox, vm);
+        case 'plan':
+          // It reports missing parts of the host itself, as blockers.
+          if (runContext().acceptUsedIds !== true) await previewId(proxmox, vm);
+          return;
+        case 'preview':
+          return previewCreation(proxmox, vm, () => warningFor(proxmox, newInputs));
       }
-      // The plan of a rollout reports the same as blockers.
-      if (planOnly !== true) await assertHostHasParts(await access(), vm);
     },
     { onDryRun: true },
   );
@@ -122,6 +114,48 @@ export function vmGuards(
     image: { beforeCreate: [isFresh] },
     hasImage: (name, image) => resourceHook(`${name}-has-image`, async () => restore(await awaitOutput(image))),
   };
+}
+
+/** Why the engine runs a hook. `plan` is the preview from which a rollout makes its plan, and `preview` any other one. */
+function occasion(): 'update' | 'plan' | 'preview' {
+  if (!pulumi.runtime.isDryRun()) return 'update';
+  return runContext().planOnly === true ? 'plan' : 'preview';
+}
+
+/** @throws if Proxmox could not create the VM, or would give it the id or the disks of another guest. */
+async function prepareCreation(access: ProxmoxAccess, vm: GuardedVm): Promise<void> {
+  const { assertDisksAreFree, assertHostHasParts, assertIdIsFree, freeCloudInitDrive } = operations();
+  await assertIdIsFree(access, vm);
+  await assertDisksAreFree(access, vm);
+  const removed = await freeCloudInitDrive(access, vm, false);
+  if (removed !== undefined) await pulumi.log.info(`[${vm.node}] deleted the leftover cloud-init drive ${removed}`);
+  await assertHostHasParts(access, vm);
+}
+
+/** The same without a change. */
+async function previewCreation(
+  access: ProxmoxAccess,
+  vm: GuardedVm,
+  findWarning: () => Promise<string | undefined>,
+): Promise<void> {
+  if (runContext().acceptUsedIds !== true) {
+    if ((await previewId(access, vm)) === 'unknown') return;
+    const warning = await findWarning().catch(() => undefined);
+    if (warning !== undefined) await pulumi.log.warn(warning);
+  }
+  await operations().assertHostHasParts(access, vm);
+}
+
+/** Warns if Proxmox does not show whose the id is. @throws if the VM could not get it. */
+async function previewId(access: ProxmoxAccess, vm: GuardedVm): Promise<'usable' | 'unknown'> {
+  const { freeCloudInitDrive, previewIdIsOurs } = operations();
+  const whyUnknown = await previewIdIsOurs(access, vm);
+  if (whyUnknown !== undefined) {
+    await pulumi.log.warn(whyUnknown);
+    return 'unknown';
+  }
+  await freeCloudInitDrive(access, vm, true);
+  return 'usable';
 }
 
 /** After a killed run, the provider would start a VM that still awaits its system disk. */
@@ -196,9 +230,9 @@ function assertDisksGrow({ name, node = name, disks }: GuardedVm, wanted: Guarde
 /** Refuses to create a VM that has no template, already in the preview. The plan of a rollout decides that itself. */
 export function diskGuard(node: string, refusal: string): pulumi.ResourceHook {
   const refuse = (): void => {
-    const { planOnly, acceptUsedIds } = runContext();
     // `adopt` previews each VM before it imports it.
-    if (!pulumi.runtime.isDryRun() || (planOnly !== true && acceptUsedIds !== true)) throw new Error(refusal);
+    const isAllowed = { update: false, plan: true, preview: runContext().acceptUsedIds === true }[occasion()];
+    if (!isAllowed) throw new Error(refusal);
   };
   return resourceHook(`${node}-has-disk-image`, refuse, { onDryRun: true });
 }

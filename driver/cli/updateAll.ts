@@ -6,11 +6,11 @@ import type { EngineEvent } from '@pulumi/pulumi/automation';
 import type { StackConfig } from '../../config/schema';
 import { build } from '../features/firstBuild/build';
 import type { PlannedBuild } from '../features/firstBuild/planBuild';
-import { applyUpdate, type NodeUpdateOptions } from '../rollout/common/update';
+import type { Run, Session } from '../rollout/common/run';
+import { applyUpdate } from '../rollout/common/update';
 import { refuseOtherProgram } from '../rollout/guards/otherProgram';
 import { saveEtcdBeforeAdding } from '../rollout/node/newControlPlane';
 import { doing } from '../run/activity';
-import type { RunSession } from '../run/session';
 import { stepText } from '../show/resourceWords';
 
 /** What the engine's events have shown during the update of `up`. */
@@ -31,12 +31,8 @@ export const NOTHING_SEEN: SeenInUpdate = {
 };
 
 /** Updates the whole stack. */
-export async function updateAll(
-  run: RunSession & NodeUpdateOptions & { policyPacks: string[] },
-  config: StackConfig,
-  planned: PlannedBuild,
-): Promise<SeenInUpdate> {
-  const { signal, permissions = {} } = run;
+export async function updateAll(run: Run, config: StackConfig, planned: PlannedBuild): Promise<SeenInUpdate> {
+  const { signal, permissions } = run;
   refuseOtherProgram(run, 'its update', 'up');
   await saveEtcdBeforeAdding(run, planned.plan.nodes);
   const seen = { ...NOTHING_SEEN };
@@ -80,7 +76,7 @@ function whySkipped({ resOutputsEvent }: EngineEvent): string[] {
 }
 
 /** Logs each resource that was changed, and a wait for the lock of a VM. @returns whether the event is such a change. */
-function logProgress(session: RunSession, event: EngineEvent): boolean {
+function logProgress(session: Session, event: EngineEvent): boolean {
   const step = event.resOutputsEvent?.metadata;
   const text = step && stepText(step);
   if (text !== undefined) {

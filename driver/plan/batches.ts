@@ -32,10 +32,10 @@ export function planBatches(
 
 /** The next batch of the nodes that are left, as the cluster is now. */
 export async function planNextBatch(
-  options: Partial<BatchOptions> & { stack: Stack },
+  stack: Stack,
+  { parallel, ownNode }: BatchOptions,
   left: PlannedNode[],
 ): Promise<PlannedBatch> {
-  const { stack, parallel = 1, ownNode } = options;
   if (parallel < 2) return { nodes: left.slice(0, 1) };
   const view = new StackView(stack);
   const [config, snapshot] = [await view.config(), await readClusterSnapshot(view)];

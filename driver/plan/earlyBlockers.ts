@@ -5,13 +5,6 @@ import { askPreflight } from './preflightReport';
 import { absenceOf } from './preflightRequest';
 import type { RolloutContext } from './rolloutContext';
 
-export interface EarlyOptions extends Pick<PlanOptions, 'nodes' | 'role' | 'maxNodes'> {
-  /** Replace these nodes even if they are up to date. */
-  replace?: string[];
-  /** Gets what is known to block the rollout while its preview still runs. The preflight reports the same again. */
-  onEarlyBlockers?: ((blockers: Finding[]) => void) | undefined;
-}
-
 /** What happens to the storage, the VM and the next boot depends on the method. */
 const OF_EVERY_DRAIN: Finding['topic'][] = ['lock', 'budget', 'pod', 'scheduling', 'health'];
 
@@ -22,10 +15,10 @@ const OF_EVERY_DRAIN: Finding['topic'][] = ['lock', 'budget', 'pod', 'scheduling
 export async function findEarlyBlockers(
   stack: Stack,
   cluster: RolloutContext,
-  { nodes, role, maxNodes, replace = [] }: EarlyOptions,
+  { nodes, role, maxNodes, replace }: Pick<PlanOptions, 'nodes' | 'role'> & { maxNodes: number; replace: string[] },
 ): Promise<Finding[]> {
   const all = [...(cluster.machines?.sides.values() ?? [])];
-  if (maxNodes !== undefined || cluster.causes?.length || all.some(({ isOut }) => isOut)) return [];
+  if (maxNodes < Infinity || cluster.causes?.length || all.some(({ isOut }) => isOut)) return [];
   const drained = all
     .filter(({ wanted }) => (nodes?.includes(wanted.name) ?? true) && wanted.role === (role ?? wanted.role))
     .filter(

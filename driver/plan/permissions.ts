@@ -59,9 +59,9 @@ export function toRestore(nodes: readonly string[]): Permissions {
 }
 
 /** Allows what any of them allows. */
-export function combinePermissions(...all: (Permissions | undefined)[]): Permissions {
+export function combinePermissions(...all: Permissions[]): Permissions {
   const sum: Permissions = {};
-  for (const [name, next] of all.flatMap((one) => Object.entries(one ?? {}))) {
+  for (const [name, next] of all.flatMap((one) => Object.entries(one))) {
     const known = sum[name] ?? NOTHING;
     sum[name] = allows(known, next.upTo) ? { ...next, ...known } : { ...known, ...next };
   }
@@ -75,8 +75,8 @@ export function needsOnlyConfirmed(needed: Permissions, confirmed: Permissions):
 
 /** @param change returns the new permission of a node. */
 export function eachPermission(
-  permissions: Permissions | undefined,
+  permissions: Permissions,
   change: (permission: NodePermission, node: string) => NodePermission,
 ): Permissions {
-  return Object.fromEntries(Object.entries(permissions ?? {}).map(([name, one]) => [name, change(one, name)]));
+  return Object.fromEntries(Object.entries(permissions).map(([name, one]) => [name, change(one, name)]));
 }

@@ -36,6 +36,9 @@ export interface PreflightReport {
   parallelPlan?: ParallelPlan;
 }
 
+/** The report of a plan that has had no preflight. */
+export const EMPTY_REPORT: PreflightReport = { blockers: [], warnings: [], replicas: {}, storage: {}, expected: {} };
+
 export interface ParallelPlan {
   parallel: number;
   batches: PlannedBatch[];

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { RollOptions } from '../../driver/rollout/common/update';
+import type { NodeQuestion } from '../../driver/rollout/common/request';
 import type { Event } from './faults';
 import { Scenario } from './scenario';
 
@@ -8,7 +8,7 @@ const NODES = ['w1', 'w2'];
 /** Notes each question, and what was wrong with the cluster then. */
 function asking(site: Scenario, refused?: string) {
   const asked: string[] = [];
-  const whyNotNode: RollOptions['whyNotNode'] = ({ name }, { index, of }) => {
+  const whyNotNode: NodeQuestion = ({ name }, { index, of }) => {
     const out = site.unhealthy().filter((problem) => /cordoned|lease/.test(problem));
     asked.push([`${name} ${index}/${of}`, ...out].join(', '));
     return Promise.resolve(name === refused ? 'the shop is busy' : undefined);
@@ -39,7 +39,7 @@ describe('the question of a script before each node', () => {
     const site = await Scenario.start({ nodes: NODES, keepsDisks: true }, kill);
     await site.expect('killed', site.change());
     const { asked, whyNotNode } = asking(site, 'w1');
-    await site.expect(0, site.roll('laptop', { whyNotNode, plansAgain: true }));
+    await site.expect(0, site.roll('laptop', { whyNotNode, isScript: true }));
     assert.deepEqual(asked, ['w2 0/1']);
   });
 });

@@ -1,14 +1,11 @@
 import assert from 'node:assert/strict';
-import type { RollOptions } from '../../driver/rollout/common/update';
 import { Scenario } from './scenario';
+import type { RollCall } from './flags';
 
 const NODES = ['w1', 'w2', 'w3'];
 
 /** Starts a roll, and presses Ctrl-C when the node is finished, or else before the first node. */
-async function adviceAfterAbort(
-  flags: Pick<RollOptions, 'nodes' | 'replace' | 'maxNodes'>,
-  node?: string,
-): Promise<string> {
+async function adviceAfterAbort(flags: RollCall, node?: string): Promise<string> {
   const site = await Scenario.start({ nodes: NODES, keepsDisks: true });
   if (flags.replace) site.file.edit('active: b', 'active: a');
   site.onEvent = (event, process) => {
@@ -21,7 +18,7 @@ async function adviceAfterAbort(
 
 describe('the advice after a rollout of chosen nodes has stopped', () => {
   it('still asks for the new VM of a node that was not touched', async () => {
-    assert.equal(await adviceAfterAbort({ replace: ['w2'], nodes: ['w2'] }), 'roll --replace w2');
+    assert.equal(await adviceAfterAbort({ replace: ['w2'] }), 'roll --replace w2');
   });
 
   it('does not replace a finished node again', async () => {
@@ -38,7 +35,7 @@ describe('the advice after a rollout of chosen nodes has stopped', () => {
     site.file.edit('active: b', 'active: a');
     const { onBoot } = machines;
     machines.onBoot = (vm) => void (vm.broken = 'kubelet');
-    await site.expect(4, site.roll('laptop', { replace: ['w1', 'w2'], nodes: ['w1', 'w2'] }));
+    await site.expect(4, site.roll('laptop', { replace: ['w1', 'w2'] }));
     assert.match(site.message, /run npx prox-ops roll --nodes w1 && npx prox-ops roll --replace w2$/);
     assert.doesNotMatch(site.story, /npx prox-ops roll$/m);
 
@@ -48,7 +45,7 @@ describe('the advice after a rollout of chosen nodes has stopped', () => {
     machines.reboot(vm);
     await site.expect(0, site.roll('laptop', { nodes: ['w1'] }));
     assert.equal(machines.of('w1'), vm);
-    await site.expect(0, site.roll('laptop', { replace: ['w2'], nodes: ['w2'] }));
+    await site.expect(0, site.roll('laptop', { replace: ['w2'] }));
     assert.deepEqual(
       NODES.map((node) => site.outcomeOf(node)),
       ['finished', 'replaced', undefined],

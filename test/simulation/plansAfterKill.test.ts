@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { product } from './product';
 import { Scenario } from './scenario';
+import { type RollCall, rollWith } from './flags';
 
-const { roll } = product('build/driver/rollout/commands/roll');
 const { planText } = product('build/driver/show/planView');
 
 describe('the plan after a killed replacement', () => {
@@ -14,11 +14,11 @@ describe('the plan after a killed replacement', () => {
       await site.expect('killed', site.change());
       let text = '';
       const declined = site.run('laptop', 'roll', async (options) => {
-        const confirm: Parameters<typeof roll>[0]['confirm'] = (plan) => {
+        const confirm: RollCall['confirm'] = (plan) => {
           text = planText(plan);
           return Promise.resolve(false);
         };
-        return `exit code ${await roll({ ...options, nodes: ['w1'], confirm })}`;
+        return `exit code ${await rollWith(options, { nodes: ['w1'], confirm })}`;
       });
       // A declined run leaves Flux as the killed one has.
       assert.equal(await site.world.clock.run(declined.result, 3_600_000), 'exit code 130', site.message);

@@ -57,6 +57,7 @@ interface Product {
   'build/driver/features/adopt/stackDocument': typeof import('../../driver/features/adopt/stackDocument');
   'build/driver/features/firstBuild/build': typeof import('../../driver/features/firstBuild/build');
   'build/driver/features/firstBuild/planBuild': typeof import('../../driver/features/firstBuild/planBuild');
+  'build/driver/rollout/common/run': typeof import('../../driver/rollout/common/run');
   'build/driver/rollout/common/update': typeof import('../../driver/rollout/common/update');
   'build/driver/features/orphans/gather': typeof import('../../driver/features/orphans/gather');
   'build/driver/features/orphans/judge': typeof import('../../driver/features/orphans/judge');

@@ -40,8 +40,11 @@ describe('a node that was removed from the stack file', () => {
     const site = await Scenario.start({ nodes: ['w1'] });
     site.file.edit(/^ +w4:.*\n/m, '');
     const stack = new SimulatedStack(site, new Process(site.world, 'laptop', 'roll'), []).asStack();
-    await refuseWrongNodes(viewOf(stack), { nodes: ['w4'] });
-    await assert.rejects(refuseWrongNodes(viewOf(stack), { nodes: ['w4', 'w9'] }), /--nodes: .* found w9\.$/);
+    await refuseWrongNodes(viewOf(stack), { nodes: ['w4'], replace: [] });
+    await assert.rejects(
+      refuseWrongNodes(viewOf(stack), { nodes: ['w4', 'w9'], replace: [] }),
+      /--nodes: .* found w9\.$/,
+    );
     await assert.rejects(
       refuseWrongNodes(viewOf(stack), { nodes: ['w4'], replace: ['w4'] }),
       /--replace: .* found w4\.$/,

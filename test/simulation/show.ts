@@ -5,10 +5,10 @@ import { closingText } from '../../driver/show/report/table';
 import { say } from '../../tools/print';
 import { product } from './product';
 import { Scenario } from './scenario';
+import { rollWith } from './flags';
 
 /* One simulated rollout, shown as `prox-ops roll` shows it. `npm start` runs this while it prepares its tools. */
 
-const { roll } = product('build/driver/rollout/commands/roll');
 const { planText } = product('build/driver/show/planView');
 
 const NODES = ['c1', 'c2', 'c3', 'w1', 'w2', 'w3', 'w4'];
@@ -34,8 +34,7 @@ async function show(): Promise<void> {
   };
 
   const run = site.run('laptop', 'roll', async (options) => {
-    const exitCode = await roll({
-      ...options,
+    const exitCode = await rollWith(options, {
       confirm: (plan) => view.aside(() => Promise.resolve(say(`${planText(plan)}\n`))).then(() => true),
     });
     return `exit code ${exitCode}`;

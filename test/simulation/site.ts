@@ -4,7 +4,6 @@ import { StepError } from '@prox-ops/operations/runtime/findings/refusal';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { type ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
 import { runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';
-import type { RollOptions } from '../../driver/rollout/common/update';
 import type { FailedRelease } from '../../driver/plan/failedReleases';
 import type { LoggedEvent } from '../../driver/run/events';
 import type { RunLog } from '../../driver/run/runLog';
@@ -26,10 +25,10 @@ import { configurationOf } from './world/settings';
 import type { Workload } from './world/workloads';
 import { World, type VolumeSpec } from './world/world';
 import type { RunSession } from '../../driver/run/session';
+import { type RollCall, rollWith } from './flags';
 
 const { rollBackOnRequest } = product('build/driver/rollout/commands/requestedRollback');
 const { OWN_PACK } = product('build/driver/engine/policyPacks/policyPacks');
-const { roll } = product('build/driver/rollout/commands/roll');
 const { reconcile } = product('build/driver/engine/repairs/reconcile');
 const { drainHost, readHostPlan, resumeHost } = product('build/driver/features/power/host');
 const { shutDownCluster, startCluster } = product('build/driver/features/power/cluster');
@@ -259,32 +258,13 @@ export class SimulatedSite implements Site {
   }
 
   /** Runs `prox-ops roll --yes`. */
-  roll(
-    host = 'laptop',
-    flags: Pick<
-      RollOptions,
-      | 'replace'
-      | 'nodes'
-      | 'maxNodes'
-      | 'whyNotNode'
-      | 'whyStopAfterNode'
-      | 'plansAgain'
-      | 'failedReleases'
-      | 'onEarlyBlockers'
-    > = {},
-  ): Run {
-    const { nodes, parallel } = this.request;
-    const confirm = (): Promise<boolean> => Promise.resolve(true);
-    return this.run(host, 'roll', async (options) => {
-      const exitCode = await roll({
-        ...options,
-        nodes,
-        ...flags,
-        ...(parallel !== undefined && { parallel }),
-        confirm,
-      });
-      return `exit code ${exitCode}`;
-    });
+  roll(host = 'laptop', call: RollCall = {}): Run {
+    const { nodes, parallel = 1 } = this.request;
+    return this.run(
+      host,
+      'roll',
+      async (options) => `exit code ${await rollWith(options, { nodes, parallel, ...call })}`,
+    );
   }
 
   /** Runs `prox-ops abort --yes`. */

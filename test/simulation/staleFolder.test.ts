@@ -38,6 +38,7 @@ describe('a folder that lacks a machine setting of another folder', () => {
         log: { emit: () => undefined } as unknown as RunLog,
         runId: 'up',
         holder: 'up',
+        policyPacks: [],
         signal: new AbortController().signal,
       };
       return planUp(options, site.file.read().config);

@@ -27,6 +27,6 @@ export async function runAbort(
   // The situation is not recognised while the API servers are slow to answer.
   refuseDrainedHost(await tryReadLease(stack));
   await reconcileFirst(stack, { ...session, neededTemplates: [] }, options.yes);
-  await abortRollout({ stack, ...session }, node);
+  await abortRollout({ ...session, stack, policyPacks: [] }, node);
   return ExitCode.ok;
 }

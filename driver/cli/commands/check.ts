@@ -15,7 +15,7 @@ import { previewRollbacks } from '../../features/backup/rollbacks';
 import { addSummary } from '../../features/automation/ci/job';
 import { readRolloutContext } from '../../plan/rolloutContext';
 import { planAsRoll } from '../../rollout/commands/previewAsRoll';
-import { withPlanOptions } from './planOptions';
+import { requestFrom } from './planOptions';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
 import { StackView } from '../../engine/view';
 
@@ -53,6 +53,6 @@ function plannerOf(view: StackView<Stack>): RolloutPlanner {
   const { stack } = view;
   return async (previewed) => {
     const cluster = await readRolloutContext(view);
-    return planAsRoll(stack, previewed, cluster, withPlanOptions(stack, {}));
+    return planAsRoll(stack, previewed, cluster, requestFrom(stack, {}));
   };
 }

@@ -34,7 +34,7 @@ export async function hostDrainCommand(host: string, options: HostCommandOptions
   if (!isBlocked && names.length > 0) requireTerminal(options.yes);
   return inSession({ project, stack, command: 'host drain', arguments: [host], options }, (session) => {
     if (options.json === true) session.log.emit(preflightEvent(plan.findings));
-    return drainHost({ stack, ...session }, host, plan, askIn(session, options.yes));
+    return drainHost({ ...session, stack, policyPacks: [] }, host, plan, askIn(session, options.yes));
   });
 }
 
@@ -42,7 +42,7 @@ export async function hostDrainCommand(host: string, options: HostCommandOptions
 export async function hostResumeCommand(host: string, options: HostCommandOptions): Promise<ExitCode> {
   const { project, stack } = await open(options);
   return inSession({ project, stack, command: 'host resume', arguments: [host], options }, (session) =>
-    resumeHost({ stack, ...session }, host, options.giveUp),
+    resumeHost({ ...session, stack, policyPacks: [] }, host, options.giveUp),
   );
 }
 

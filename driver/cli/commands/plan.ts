@@ -19,8 +19,8 @@ import { planAsRoll, previewAsRoll } from '../../rollout/commands/previewAsRoll'
 import { openStack } from '../../engine/project/project';
 import { previewRollbacks } from '../../features/backup/rollbacks';
 import type { FullPlan } from '../../plan/readPlan';
-import type { EarlyOptions } from '../../plan/earlyBlockers';
-import { showingEarlyBlockers, withPlanOptions, type PlanFlags } from './planOptions';
+import type { EarlyBlockersListener, Request } from '../../rollout/common/request';
+import { showingEarlyBlockers, requestFrom, type PlanFlags } from './planOptions';
 import { type ExitCodeFlag, exitCodeOfPlan } from '../pending';
 import { hasOutdatedComponents, plannedComponents } from '../../rollout/cluster/talosManifests';
 import { type CommonOptions, filesToWrite, projectFrom } from './options';
@@ -50,12 +50,12 @@ export async function planCommand(
   const project = projectFrom(flags);
   const stack = await openStack(project);
   await previewRollbacks(project, stack);
-  const options = withPlanOptions(stack, flags);
-  const { plan, report, cluster } = await readWholePlan(stack, { ...options, ...showingEarlyBlockers(flags) });
+  const request = requestFrom(stack, flags);
+  const { plan, report, cluster } = await readWholePlan(stack, request, showingEarlyBlockers(flags));
   for (const file of files) replaceFile(file, FORMATS[extname(file)]?.(stack.name, plan, report) ?? '');
   addSummary(planMarkdown(stack.name, plan, report));
   const text = planText(plan, { ...report, differences: notShownYet(report.differences ?? []) });
-  sayResult(options, planJson(stack.name, plan, report), text);
+  sayResult(flags, planJson(stack.name, plan, report), text);
   if (report.blockers.length > 0) return ExitCode.blocked;
   if (flags.exitCode !== true) return ExitCode.ok;
   const known = { machines: cluster.machines, lease: leaseIn(cluster) };
@@ -65,19 +65,19 @@ export async function planCommand(
 /** What `plan` shows. @throws CommandError for a node that is unknown, or that no rollout would change. */
 export async function readWholePlan(
   stack: Stack,
-  options: Partial<ReturnType<typeof withPlanOptions>> & EarlyOptions = {},
+  request: Request,
+  onEarlyBlockers?: EarlyBlockersListener,
 ): Promise<{ plan: FullPlan; report: PreflightReport; cluster: RolloutContext }> {
   const view = new StackView(stack);
-  await refuseWrongNodes(view, options);
-  const { previewed, cluster } = await previewAsRoll(view, options);
-  const plan = await planAsRoll(stack, previewed, cluster, options);
-  refuseCurrent(plan, options.nodes);
+  await refuseWrongNodes(view, request);
+  const { previewed, cluster } = await previewAsRoll(view, request, { onEarlyBlockers });
+  const plan = await planAsRoll(stack, previewed, cluster, request);
+  refuseCurrent(plan, request.nodes);
   plan.components = await plannedComponents(stack, { ...plan, nodes: plan.pending }, cluster);
   plan.takenBack = interruptedSettings({ stack }, leaseIn(cluster));
   const report = await preflightReport(stack, plan, cluster);
-  const { parallel = 1, ownNode } = options;
-  if (parallel > 1)
-    report.parallelPlan = { parallel, batches: planBatches(plan.nodes, cluster, { parallel, ownNode }) };
+  const { parallel } = request;
+  if (parallel > 1) report.parallelPlan = { parallel, batches: planBatches(plan.nodes, cluster, request) };
   return { plan, report, cluster };
 }
 

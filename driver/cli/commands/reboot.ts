@@ -39,5 +39,10 @@ export async function runReboot(
   await runningNode(stack, name);
   await reconcileFirst(stack, session, options.yes);
   // The state now has the host to which the VM may have been migrated.
-  return rebootNode({ stack, ...session }, await runningNode(stack, name), options, askIn(session, options.yes));
+  return rebootNode(
+    { ...session, stack, policyPacks: [] },
+    await runningNode(stack, name),
+    options,
+    askIn(session, options.yes),
+  );
 }

@@ -18,10 +18,10 @@ import { showValues } from '../showValues';
 import { UnattendedRun, withAlarm } from '../../features/automation/unattended';
 import { areStoredSettings, oldScheduleText } from '@prox-ops/operations/migrations/argo';
 import { CLUSTER_VARIABLE } from '../../../config/automation/rolloutWorkflow';
-import { showingEarlyBlockers, withPlanOptions, type PlanFlags } from './planOptions';
+import { showingEarlyBlockers, requestFrom, type RollFlags } from './planOptions';
 import { planText, namesByVerb, namesOf } from '../../show/planView';
 import { projectFrom, type RunOptions } from './options';
-import { EMPTY_REPORT, type NodeQuestion, type RollOptions } from '../../rollout/common/update';
+import type { Caller, NodeQuestion } from '../../rollout/common/request';
 import type { PreflightReport } from '../../plan/preflightReport';
 import { callingScript } from '../../run/script';
 import { secrets } from '../../run/secretFilter';
@@ -29,20 +29,16 @@ import type { ConfirmablePlan, NextNode, Plan } from '../../run/results';
 import { planJson } from '../../show/planJson';
 import { usersLosses } from '../../engine/state/usersResources';
 import { usersLossActions } from '../../show/usersResources';
+import type { KnownPreview } from '../../rollout/commands/attempt';
 
-export interface RollCommandOptions extends RunOptions, PolicyOptions, PlanFlags {
-  suspendFlux?: string[];
+export interface RollCommandOptions extends RunOptions, PolicyOptions, RollFlags {
   skipBackup?: boolean;
-  /** Ask nothing, keep to the maintenance windows, and try no release again that was rolled back. */
-  unattended?: boolean;
-  /** The same, but a stack file without windows gets no rollout. */
+  /** Like `unattended`, but a stack file without windows gets no rollout. */
   onlyInWindows?: boolean;
-  /** Seconds. */
-  timeLimit?: number;
 }
 
 /** `prox-ops roll`. */
-export async function rollCommand(given: RollCommandOptions, previewed?: RollOptions['previewed']): Promise<ExitCode> {
+export async function rollCommand(given: RollCommandOptions, previewed?: KnownPreview): Promise<ExitCode> {
   if (given.unattended !== true && given.onlyInWindows !== true)
     return rollNow({ project: projectFrom(given), given, previewed });
   const { set = [], ...others } = given;
@@ -59,18 +55,19 @@ export async function rollCommand(given: RollCommandOptions, previewed?: RollOpt
   });
 }
 
-interface Request extends Pick<RollOptions, 'previewed'> {
+interface RollCall {
+  previewed: KnownPreview | undefined;
   project: Project;
   given: RollCommandOptions;
   unattended?: UnattendedRun;
 }
 
-async function rollNow({ project, given, previewed, unattended }: Request): Promise<ExitCode> {
+async function rollNow({ project, given, previewed, unattended }: RollCall): Promise<ExitCode> {
   if (!unattended) await refuseOtherCluster(project);
   const options = unattended ? { ...given, yes: true } : given;
   requireTerminal(options.yes);
   const stack = await openStack(project);
-  const planned = withPlanOptions(stack, options);
+  const request = requestFrom(stack, options);
   const isTemporary = unattended !== undefined || isTemporaryRun();
   return inSession({ project, stack, command: 'roll', options: given, unattended }, async (session) => {
     const { log } = session;
@@ -79,21 +76,18 @@ async function rollNow({ project, given, previewed, unattended }: Request): Prom
     const whyBehind = async (): Promise<string | undefined> => unattended && (await files.whyBehind());
     const whyPaused = await watchPause(project, unattended !== undefined);
     const backups = new RunBackups(project, stack, log, options.skipBackup, isTemporary);
-    const rollOut = (failedReleases: FailedRelease[]) =>
-      roll({
-        ...planned,
-        ...session,
-        ...showingEarlyBlockers(options, session.aside),
-        stack,
-        previewed,
+    const rollOut = (failedReleases: FailedRelease[]): Promise<ExitCode> => {
+      const withStack = { ...session, stack, policyPacks: packsFor(options, log) };
+      const caller: Caller = {
+        onEarlyBlockers: showingEarlyBlockers(options, session.aside),
         failedReleases,
         whyPaused: async () => (await whyPaused()) ?? whyBehind(),
-        afterLastUpdate: (run) => noteFullUpdate(run).then(() => files.record({ isComplete: !unattended })),
-        policyPacks: packsFor(options, log),
+        afterLastUpdate: (digests) =>
+          noteFullUpdate({ ...withStack, ...digests }).then(() => files.record({ isComplete: !unattended })),
         whyNotNode: questionOfScript('beforeNode', session.signal),
         whyStopAfterNode: questionOfScript('afterNode', session.signal),
-        plansAgain: unattended !== undefined || callingScript() !== undefined,
-        confirm: async (plan, report = EMPTY_REPORT) => {
+        isScript: callingScript() !== undefined,
+        confirm: async (plan, report) => {
           const why = await whyBehind();
           if (why !== undefined) throw new Blocked(`The run has stopped, because ${why}`);
           await showValues(session, plan, options.yes === true && !options.json);
@@ -106,7 +100,9 @@ async function rollNow({ project, given, previewed, unattended }: Request): Prom
           await unattended?.begin(session);
           return isConfirmed;
         },
-      });
+      };
+      return roll(withStack, request, caller, previewed);
+    };
     const exitCode = await withMemory({ project, log, isTemporary }, rollOut).finally(() => backups.afterRollout());
     if (!isTemporary && log.events.some(({ type }) => type === 'rollback.started'))
       await files.recordRollbacks(await stackConfig(stack));
@@ -116,7 +112,7 @@ async function rollNow({ project, given, previewed, unattended }: Request): Prom
       log.events.some(
         (event) => event.type === 'run.finished' && ['nothing to do', 'incomplete'].includes(event.outcome),
       );
-    if (isCurrent && !unattended && !planned.nodes && !planned.role) await files.record({ isComplete: true });
+    if (isCurrent && !unattended && !request.nodes && !request.role) await files.record({ isComplete: true });
     return exitCode;
   });
 }

@@ -12,8 +12,8 @@ import { packsFor, type PolicyOptions } from '../../engine/policyPacks/policyPac
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { updateDigest, isStackUpToDate, noteFullUpdate, prepareSkip } from '../../rollout/common/lastUpdate';
-import type { NodeUpdateOptions, RollOptions } from '../../rollout/common/update';
-import { planPorts } from '../../plan/ports';
+import { type Digests, readDigests, type Session } from '../../rollout/common/run';
+import type { KnownPreview } from '../../rollout/commands/attempt';
 import { applyWithoutDrain, confirmUp, NeedsRollout } from '../../rollout/commands/withoutDrain';
 import { openStack, type Project } from '../../engine/project/project';
 import { requireAddOnFiles } from '../../stack/firstBuildFiles';
@@ -56,10 +56,11 @@ export interface UpCommandOptions extends RunOptions, PolicyOptions {
 }
 
 /** What the stages of `up` share. */
-interface UpRun {
+interface Up {
   options: UpCommandOptions;
   project: Project;
-  run: RunSession & NodeUpdateOptions & { policyPacks: string[]; planDigest: string };
+  session: RunSession & Session;
+  digests: Digests;
   view: StackView<Stack>;
   config: StackConfig;
   files: PlannedFiles;
@@ -77,7 +78,7 @@ export async function upCommand(options: UpCommandOptions): Promise<ExitCode> {
 }
 
 async function runUp(options: UpCommandOptions, project: Project, stack: Stack): Promise<ExitCode> {
-  let forRoll: RollOptions['previewed'];
+  let forRoll: KnownPreview | undefined;
   const exitCode = await inSession({ project, stack, command: 'up', options }, async (session) => {
     const up = await checkProject({ options, project, stack }, session);
     await repairState(up);
@@ -96,9 +97,9 @@ async function runUp(options: UpCommandOptions, project: Project, stack: Stack):
 
 /** Refuses what can be refused without a preview. */
 async function checkProject(
-  { options, project, stack }: Pick<UpRun, 'options' | 'project'> & { stack: Stack },
+  { options, project, stack }: Pick<Up, 'options' | 'project'> & { stack: Stack },
   session: RunSession,
-): Promise<UpRun> {
+): Promise<Up> {
   const files = await PlannedFiles.read(project);
   const policyPacks = packsFor(options, session.log);
   const view = new StackView(stack);
@@ -111,15 +112,14 @@ async function checkProject(
     session.log.notice('add-ons', warning);
   await refuseBeforePreview('up', view);
   if (isNew && hasProxmox(config)) await refuseOldProxmox(clusterPorts(stack).proxmox(config.proxmox.endpoint, token));
-  const { planDigest, programDigest } = planPorts(stack);
-  const run = { ...session, stack, policyPacks, planDigest: planDigest(stack), programDigest: programDigest(stack) };
-  return { options, project, run, view, config, files, isNew, found };
+  const digests = readDigests(stack);
+  return { options, project, session: { ...session, stack, policyPacks }, digests, view, config, files, isNew, found };
 }
 
 /** Cleans up after a killed run, and adds to the state what the plan needs. */
-async function repairState({ options, run, view, config, isNew }: UpRun): Promise<void> {
-  const { stack, log, signal } = run;
-  await reconcileFirst(stack, run, options.yes, (interruptedVms) => planBuild(run, config, interruptedVms));
+async function repairState({ options, session, view, config, isNew }: Up): Promise<void> {
+  const { stack, log, signal } = session;
+  await reconcileFirst(stack, session, options.yes, (interruptedVms) => planBuild(session, config, interruptedVms));
   await addOwnershipTags(view, { report: log.reconciled, signal, noteChange: () => log.noteChange() });
   if (isNew) await importEncryptedSecrets(stack, config, log.reconciled);
   const state = await view.state();
@@ -129,56 +129,62 @@ async function repairState({ options, run, view, config, isNew }: UpRun): Promis
 /** If a node must be drained and a person can confirm that, `roll` gets the preview instead. @throws Blocked. */
 async function planUpOrRoll({
   options,
-  run,
+  session,
+  digests,
   config,
-}: UpRun): Promise<PlannedBuild | { forRoll: RollOptions['previewed'] }> {
+}: Up): Promise<PlannedBuild | { forRoll: KnownPreview }> {
   const offersRoll = process.stdin.isTTY && process.stdout.isTTY && !options.json && !options.yes;
   try {
-    return await planBuild(run, config);
+    return await planBuild(session, config);
   } catch (error) {
     if (!offersRoll || !(error instanceof NeedsRollout)) throw error;
-    return { forRoll: { plan: error.previewed, digest: await updateDigest(run) } };
+    return {
+      forRoll: { previewed: error.previewed, digest: await updateDigest({ ...session, ...digests }), replace: [] },
+    };
   }
 }
 
-async function continueWithRoll(options: UpCommandOptions, previewed: RollOptions['previewed']): Promise<ExitCode> {
+async function continueWithRoll(options: UpCommandOptions, previewed: KnownPreview): Promise<ExitCode> {
   say(`This change needs a rollout. Here is the plan of ${proxOps('roll')}`);
   Object.assign(process.env, runEnvironment({ ...runContext(), command: { ...runContext().command, name: 'roll' } }));
   return (await import('./roll.js')).rollCommand(options, previewed);
 }
 
 /** Applies the policies to the plan, and asks about everything that it would lose. */
-async function isAccepted({ options, run, config, found }: UpRun, planned: PlannedBuild): Promise<boolean> {
+async function isAccepted({ options, session, config, found }: Up, planned: PlannedBuild): Promise<boolean> {
   const { plan, first } = planned;
   requireCluster(plan);
   if (first && first.etcd !== 'runs' && options.empty !== true)
-    await refuseOldDataDisks(run.stack, config, found, 'up');
-  await enforceChangePolicies(run, plan);
-  await showValues(run, plan, !options.json);
-  const ask = askIn(run, options.yes);
-  const ofVms = await promptAboutLosses(run.stack, config, planned);
-  if (ofVms !== undefined && options.yes) run.log.notice('cluster', `${ofVms} Confirmed with --yes.`);
+    await refuseOldDataDisks(session.stack, config, found, 'up');
+  await enforceChangePolicies(session, plan);
+  await showValues(session, plan, !options.json);
+  const ask = askIn(session, options.yes);
+  const ofVms = await promptAboutLosses(session.stack, config, planned);
+  if (ofVms !== undefined && options.yes) session.log.notice('cluster', `${ofVms} Confirmed with --yes.`);
   if (ofVms !== undefined && !(await ask(ofVms))) return false;
   const ofUser = promptAboutUsersLosses(usersLosses(plan.changes));
   return ofUser === undefined || ask(ofUser);
 }
 
 /** First the new settings of the nodes, and then the whole stack, unless nothing is left for that update. */
-async function applyPlan(up: UpRun, planned: PlannedBuild): Promise<SeenInUpdate> {
-  const { run, config, files } = up;
+async function applyPlan(up: Up, planned: PlannedBuild): Promise<SeenInUpdate> {
+  const { session, digests, config, files } = up;
   const { plan } = planned;
-  const { confirmed, settings } = await confirmUp(run, config, planned, () => isAccepted(up, planned));
+  const { confirmed, settings } = await confirmUp(session, digests, config, planned, () => isAccepted(up, planned));
   await files.record();
-  const skipUpdate = await prepareSkip(run, plan.changes);
-  const recorded = await applyWithoutDrain(confirmed, plan, settings);
-  const isDone = (await skipUpdate(recorded)) || (await isStackUpToDate(run, plan.changes));
+  const sources = { ...session, ...digests };
+  const skipUpdate = await prepareSkip(sources, plan.changes);
+  await applyWithoutDrain(confirmed, plan, settings);
+  const isDone =
+    (await skipUpdate(confirmed.progress.awaitingUpdate)) || (await isStackUpToDate(sources, plan.changes));
   return isDone ? NOTHING_SEEN : updateAll(confirmed, config, planned);
 }
 
 /** In the state, in Proxmox, in the cluster and in a backup. */
-async function recordResult({ project, run, view, config, files, isNew }: UpRun, seen: SeenInUpdate): Promise<void> {
-  const { stack, log, signal } = run;
-  await noteFullUpdate(run);
+async function recordResult(up: Up, seen: SeenInUpdate): Promise<void> {
+  const { project, session, digests, view, config, files, isNew } = up;
+  const { stack, log, signal } = session;
+  await noteFullUpdate({ ...session, ...digests });
   // The cluster runs, so the snapshot of an earlier or abandoned teardown is out of date.
   const record = new RecordFile(project.directory, stack.name);
   if (record.pendingSnapshot()) record.remove();
@@ -192,20 +198,20 @@ async function recordResult({ project, run, view, config, files, isNew }: UpRun,
 }
 
 /** An update can succeed although a change is not in effect on its node. */
-async function requireEffect({ run, isNew }: UpRun, { plan, changes }: PlannedBuild): Promise<void> {
+async function requireEffect({ session, isNew }: Up, { plan, changes }: PlannedBuild): Promise<void> {
   if (isNew) return;
   // Talos only stores a flag of kube-proxy or flannel.
-  const failure = changes.some(({ role }) => role === 'controlplane') ? await updateComponents(run) : undefined;
+  const failure = changes.some(({ role }) => role === 'controlplane') ? await updateComponents(session) : undefined;
   let differences = plan.manualChanges;
-  const why = failure ?? (await whyNotDone(run, plan, (found) => (differences = found.manualChanges)));
+  const why = failure ?? (await whyNotDone(session, plan, (found) => (differences = found.manualChanges)));
   if (why !== undefined) throw new CommandError(why);
   const unapplied = unappliedText(differences);
-  if (unapplied !== undefined) run.log.notice('cluster', unapplied);
+  if (unapplied !== undefined) session.log.notice('cluster', unapplied);
 }
 
 /** Logs what the user should do next. @returns the closing sentences. */
 async function reportResult(
-  { run: { stack, log }, config, isNew }: UpRun,
+  { session: { stack, log }, config, isNew }: Up,
   { plan, changes }: PlannedBuild,
   seen: SeenInUpdate,
 ): Promise<string> {

@@ -9,7 +9,8 @@ import { forgetBootstrap, loosenDependencies, recordBootstrap } from '../../engi
 import { readState } from '../../engine/state/state';
 import { targetedUpdate } from '../../engine/pulumi/targets';
 import { isOnlyDeleted } from '../../plan/rollPlan';
-import { type NodeUpdateOptions, contextOf } from '../../rollout/common/update';
+import type { Run, Session } from '../../rollout/common/run';
+import { contextOf } from '../../rollout/common/update';
 import { nodeLog } from '../../rollout/node/procedureRun';
 import { CommandError, ExitCode } from '../../run/exit';
 import { BuildWatch } from './buildWatch';
@@ -21,12 +22,7 @@ import { hasUnrecordedEtcd, isConfigured } from './survey';
 type Update = (options: Pick<UpdateOptions, 'replace' | 'run' | 'onEvent'>) => Promise<void>;
 
 /** Runs the update of `up`, with what new nodes need before and during it. */
-export async function build(
-  run: NodeUpdateOptions,
-  config: StackConfig,
-  planned: PlannedBuild,
-  update: Update,
-): Promise<void> {
+export async function build(run: Run, config: StackConfig, planned: PlannedBuild, update: Update): Promise<void> {
   const { stack, log } = run;
   const { plan, first } = planned;
   const added = plan.nodes.filter(({ action }) => action === 'add');
@@ -57,7 +53,7 @@ export async function build(
   });
 }
 
-async function recordRunningEtcd({ stack, log }: NodeUpdateOptions, config: StackConfig): Promise<void> {
+async function recordRunningEtcd({ stack, log }: Session, config: StackConfig): Promise<void> {
   const [state, { first }] = [await readState(stack), planCluster(config)];
   if (state.isBootstrapped() || !isConfigured(first.name, state)) return;
   await recordBootstrap(stack, first, { report: log.reconciled });
@@ -65,12 +61,8 @@ async function recordRunningEtcd({ stack, log }: NodeUpdateOptions, config: Stac
 }
 
 /** The engine deletes removed nodes last. By then they would have joined etcd, and taken memory from the others. */
-async function clearForBootstrap(
-  run: NodeUpdateOptions,
-  { cluster }: StackConfig,
-  { plan }: PlannedBuild,
-): Promise<void> {
-  const { stack, log, signal, confirmedDeletions, confirmedLosses } = run;
+async function clearForBootstrap(run: Run, { cluster }: StackConfig, { plan }: PlannedBuild): Promise<void> {
+  const { stack, log, signal, consents } = run;
   if ((await readState(stack)).isBootstrapped()) {
     await forgetBootstrap(stack, { report: log.reconciled });
     log.reconciled('etcd will be bootstrapped again, because no control plane that stays has its data');
@@ -85,16 +77,12 @@ async function clearForBootstrap(
     mayLackOthers: false,
   });
   if (loosened.size > 0) await loosenDependencies(stack, loosened, { report: log.reconciled });
-  await destroy(
-    stack,
-    { targets, cluster: cluster.name, run: contextOf(run), signal, confirmedDeletions, confirmedLosses },
-    log.reconciled,
-  );
+  await destroy(stack, { targets, cluster: cluster.name, run: contextOf(run), signal, ...consents }, log.reconciled);
   log.noteChange();
 }
 
 async function watched(
-  { stack, log, signal }: NodeUpdateOptions,
+  { stack, log, signal }: Session,
   config: StackConfig,
   { plan, changes, first }: PlannedBuild,
   update: (onEvent: (event: EngineEvent) => void) => Promise<void>,

@@ -5,7 +5,8 @@ import { NODE_READY_TYPE, type StackState, VM_TYPE } from '../../engine/state/st
 import { readRolloutContext } from '../../plan/rolloutContext';
 import { type PlannedNode, planRoll, type RollPlan } from '../../plan/rollPlan';
 import { planUp, withoutBegun } from '../../rollout/commands/withoutDrain';
-import { type NodeUpdateOptions, contextOf } from '../../rollout/common/update';
+import type { Stack } from '@pulumi/pulumi/automation';
+import type { Session } from '../../rollout/common/run';
 import { refuse, requirePreflight } from '../../rollout/guards/blockers';
 import { doing } from '../../run/activity';
 import { type Continuation, decideContinuation } from './halfBuilt';
@@ -30,38 +31,38 @@ export interface PlannedBuild {
  * @param interruptedVms VMs that are removed if this plan has no blocker. Another plan follows then. @throws Blocked.
  */
 export async function planBuild(
-  run: NodeUpdateOptions,
+  session: Session,
   config: StackConfig,
   interruptedVms: InterruptedCreation[] = [],
 ): Promise<PlannedBuild> {
-  const view = new StackView(run.stack);
-  if (!(await view.state()).isBuilt()) return planFirst(run, view, config, interruptedVms);
-  const { plan, state, changes } = await planUp(run, config, interruptedVms);
-  const corrected = await correctedWorkers(run, config, state, plan);
+  const view = new StackView(session.stack);
+  if (!(await view.state()).isBuilt()) return planFirst(session, view, config, interruptedVms);
+  const { plan, state, changes } = await planUp(session, config, interruptedVms);
+  const corrected = await correctedWorkers(session, config, state, plan);
   if (corrected.length === 0) return { plan, state, changes };
-  const renewed = await withNewVms(run, plan, corrected, state);
+  const renewed = await withNewVms(session, plan, corrected, state);
   refuse(bySeverity(deletionFindings(renewed.deletions ?? [], interruptedVms)).blockers);
   return { plan: renewed, state, changes };
 }
 
 async function planFirst(
-  run: NodeUpdateOptions,
-  view: StackView<NodeUpdateOptions['stack']>,
+  session: Session,
+  view: StackView<Stack>,
   config: StackConfig,
   interruptedVms: InterruptedCreation[],
 ): Promise<PlannedBuild> {
-  const { stack, policyPacks } = run;
+  const { stack, policyPacks } = session;
   const state = await view.state();
-  const context = { ...contextOf(run), ...(interruptedVms.length > 0 && { acceptUsedIds: true }) };
+  const context = { runId: session.runId, ...(interruptedVms.length > 0 && { acceptUsedIds: true }) };
   const previewed = await planRoll(view, context, policyPacks);
   const found = await doing('Asking the machines', () => surveyBuild(stack, config, state, previewed));
   const first = decideContinuation(found);
   const isVipFree = found.machines.every(
     ({ etcd, isConfigured }) => etcd === 'no' || (etcd === 'unknown' && !isConfigured),
   );
-  const plan = await withNewVms(run, previewed, first.renewed, state);
+  const plan = await withNewVms(session, previewed, first.renewed, state);
   await requirePreflight(
-    run,
+    session,
     { ...withoutBegun(plan), command: 'up', isVipFree },
     await readRolloutContext(view, 'first build'),
   );
@@ -70,7 +71,7 @@ async function planFirst(
 
 /** Workers with a new configuration that Kubernetes has never seen, so that nothing can be on their VMs. */
 async function correctedWorkers(
-  { stack }: NodeUpdateOptions,
+  { stack }: Session,
   config: StackConfig,
   state: StackState,
   plan: RollPlan,
@@ -85,12 +86,7 @@ async function correctedWorkers(
   return names.filter((_, index) => answers[index]);
 }
 
-async function withNewVms(
-  { stack }: NodeUpdateOptions,
-  plan: RollPlan,
-  names: string[],
-  state: StackState,
-): Promise<RollPlan> {
+async function withNewVms({ stack }: Session, plan: RollPlan, names: string[], state: StackState): Promise<RollPlan> {
   const nodes = plan.nodes.map((node): PlannedNode => {
     const vm = names.includes(node.name) ? state.ofNode(node.name).find(({ type }) => type === VM_TYPE) : undefined;
     return vm ? { ...node, forced: vm.urn, losesVm: true } : node;

@@ -9,7 +9,7 @@ import type { ReadableStack } from '../../engine/state/directRead';
 import { clusterPorts } from '../../engine/access/ports';
 import type { Comparison } from '../../plan/drift/compare';
 import { cleanUpAfterCrash } from '../../rollout/cluster/rolloutStatus';
-import { stepOptions } from '../../rollout/node/procedureRun';
+import { unpermittedStepOptions } from '../../rollout/node/procedureRun';
 import { Blocked, CommandError, ExitCode, messageOf } from '../../run/exit';
 import type { RunSession } from '../../run/session';
 import { blockerLines, refusalText } from '../../show/findings';
@@ -185,7 +185,7 @@ async function unitOf(
     report: log.progress,
     deadline: clock.elapsed() + seconds * 1000,
     inputs: { access, settings: settingsOfSteps(stack, config) },
-    stepOptions: (node) => stepOptions({ stack, runId, log }, node),
+    stepOptions: (node) => unpermittedStepOptions({ stack, runId, log }, node),
   });
   const talosOf = (name: string): string => nodes.find((node) => node.name === name)?.release.talos ?? '';
   const shown = machines.map(({ name, role }) => ({ name, role, talos: talosOf(name) }));

@@ -21,7 +21,7 @@ import { cleanUpAfterCrash } from '../../rollout/cluster/rolloutStatus';
 import { isOtherRunActive, leaseIn, refuseDrainedHost, tryReadLease } from '../../rollout/common/lease';
 import { stepOptions } from '../../rollout/node/procedureRun';
 import { inputsFromState, nodeInputs } from '../../rollout/node/runningNode';
-import type { NodeUpdateOptions } from '../../rollout/common/update';
+import { type Run, type Session, startRun } from '../../rollout/common/run';
 import { Blocked, CommandError, ExitCode, messageOf, StoppedBeforeChange } from '../../run/exit';
 import { blockerLines, refusalText, warningLines } from '../../show/findings';
 import { stackConfig } from '../../stack/stackFile';
@@ -73,7 +73,7 @@ export function hostPlanText(host: string, plan: HostPlan): string {
 
 /** Drains the nodes of the plan and shuts them down. The rollout lease names them until `resumeHost`. */
 export async function drainHost(
-  run: NodeUpdateOptions,
+  session: Session,
   host: string,
   plan: HostPlan,
   ask: (question: string) => Promise<boolean> = () => Promise.resolve(true),
@@ -86,22 +86,22 @@ export async function drainHost(
     );
   if (plan.nodes.length === 0) return ExitCode.ok;
   const names = plan.nodes.map(({ name }) => name);
-  const { methodWith, unit } = await unitOf(run, 'host drain', host, names);
+  const { methodWith, unit } = await unitOf(session, 'host drain', host, names);
   const confirm = (): Promise<boolean> => ask(`Drain and shut down ${named(names)}?`);
-  await changeAsUnit(run, { ...unit, confirm, signal: run.signal }, (procedure, confirmed) =>
+  await changeAsUnit(session, { ...unit, confirm, signal: session.signal }, (procedure, confirmed) =>
     takeOutOfService([methodWith(confirmed)], procedure).finally(async () =>
-      cleanUpAfterCrash(run, await stackConfig(run.stack)),
+      cleanUpAfterCrash(session, await stackConfig(session.stack)),
     ),
   );
   const message = `The host is drained. You can reboot it or shut it down now. Afterwards: ${proxOps(`host resume ${host}`)}`;
-  run.log.emit({ type: 'notice', subject: host, message });
+  session.log.emit({ type: 'notice', subject: host, message });
   return ExitCode.ok;
 }
 
 /** Starts the nodes of a drained host, and returns them to service. @param givesUp only ends the drain. */
-export async function resumeHost(run: NodeUpdateOptions, host: string, givesUp = false): Promise<ExitCode> {
-  const config = await stackConfig(run.stack);
-  const { kubernetes, proxmox } = await connectCluster(run.stack, config);
+export async function resumeHost(session: Session, host: string, givesUp = false): Promise<ExitCode> {
+  const config = await stackConfig(session.stack);
+  const { kubernetes, proxmox } = await connectCluster(session.stack, config);
   const lease = await readLeaseRecord(kubernetes, config.rollout.leaseNamespace).catch((error: unknown) => {
     throw new Blocked(
       `The rollout lease cannot be read (${messageOf(error)}). If control planes are off: ${proxOps('start')}`,
@@ -110,34 +110,34 @@ export async function resumeHost(run: NodeUpdateOptions, host: string, givesUp =
   if (lease?.host !== host) {
     refuseUnknownHost(config, host);
     refuseDrainedHost(lease);
-    run.log.progress(`There is nothing to do, because ${host} is not drained.`);
+    session.log.progress(`There is nothing to do, because ${host} is not drained.`);
     return ExitCode.ok;
   }
-  if (isActive(run.stack, lease))
+  if (isActive(session.stack, lease))
     throw new CommandError(`${lease.holder} is working on ${host}. Wait until it has finished.`, ExitCode.held);
   const names = lease.inProgress.map(({ node }) => node);
-  const { methodWith, unit } = await unitOf(run, 'host resume', host, names);
-  if (givesUp) return giveUp(run, methodWith({ ...run, permissions: unit.permissions }));
+  const { methodWith, unit } = await unitOf(session, 'host resume', host, names);
+  if (givesUp) return giveUp(session, methodWith(startRun(session, unit.permissions)));
   const state = await proxmox.hostState(host).catch(messageOf);
   if (state !== 'online')
     throw new Blocked(
       `The nodes of ${host} cannot start, because Proxmox does not show that host as online (${state}). ` +
         'When it is back, run the same command again. If it never returns, add --give-up.',
     );
-  await changeAsUnit(run, unit, (procedure, { permissions }) =>
-    returnToService([methodWith({ ...run, permissions })], procedure),
+  await changeAsUnit(session, unit, (procedure, { permissions }) =>
+    returnToService([methodWith(startRun(session, permissions))], procedure),
   );
-  await cleanUpAfterCrash(run, config);
+  await cleanUpAfterCrash(session, config);
   const ceph = await proxmox.ceph?.().catch(ignoreProxmoxError);
   if (ceph && hasNoout(ceph, host)) {
     const message =
       'Ceph still has the flag noout, so it replaces no failed OSD. After the last host, run: ceph osd unset noout';
-    run.log.emit({ type: 'notice', subject: host, message });
+    session.log.emit({ type: 'notice', subject: host, message });
   }
   return ExitCode.ok;
 }
 
-async function giveUp({ log }: NodeUpdateOptions, method: HostDrain): Promise<ExitCode> {
+async function giveUp({ log }: Session, method: HostDrain): Promise<ExitCode> {
   await method.giveUp().catch((error: unknown) => {
     throw new CommandError(messageOf(error), ExitCode.outOfService);
   });
@@ -161,15 +161,15 @@ function refuseUnknownHost({ proxmox: { hosts } }: StackConfig, host: string): v
 }
 
 async function unitOf(
-  run: NodeUpdateOptions,
+  session: Session,
   command: string,
   host: string,
   names: string[],
 ): Promise<{
-  methodWith: (confirmed: NodeUpdateOptions) => HostDrain;
+  methodWith: (confirmed: Run) => HostDrain;
   unit: ShutdownUnit & { permissions: Permissions };
 }> {
-  const { stack } = run;
+  const { stack } = session;
   const { config, state } = await new StackView(stack).configAndState();
   const planned = planCluster(config).nodes.map(targetOf);
   const inputsOf = async (name: string): Promise<StepInputs> => {
@@ -186,13 +186,13 @@ async function unitOf(
     node: { ...node, host: rows.find(({ vmid }) => vmid === node.vmId)?.node ?? node.host },
   });
   const known = (await Promise.all(names.map(inputsOf))).map(onItsHost);
-  const methodWith = (confirmed: NodeUpdateOptions): HostDrain =>
+  const methodWith = (confirmed: Run): HostDrain =>
     new HostDrain(
       host,
       known.map((inputs) => ({ inputs, options: stepOptions(confirmed, inputs.node.name) })),
     );
   const nodes = known.map(({ node: { name, role } }) => ({ name, role, talos: state.releaseOf(name)?.talos ?? '' }));
-  const isLocked = async (): Promise<boolean> => isOtherRunActive(run, await tryReadLease(stack));
+  const isLocked = async (): Promise<boolean> => isOtherRunActive(session, await tryReadLease(stack));
   const permissions = permissionsUpTo(names, 'stop');
   return { methodWith, unit: { command, again: `${command} ${host}`, nodes, permissions, isLocked } };
 }

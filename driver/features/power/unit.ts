@@ -1,6 +1,7 @@
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import type { Ending, Run } from '@prox-ops/operations/procedure/changeNodes';
-import { type Confirmed, type Proposal, type ProposingRun, runProposal } from '../../rollout/commands/frame';
+import { type Proposal, type ProposingSession, runProposal } from '../../rollout/commands/frame';
+import { CLUSTER_ONLY, type Confirmed } from '../../rollout/common/run';
 import { nodeLog } from '../../rollout/node/procedureRun';
 import { CommandError } from '../../run/exit';
 
@@ -20,17 +21,17 @@ export interface ShutdownUnit extends Pick<Proposal, 'command' | 'again'> {
  * Runs a half of the procedure on a host or on the whole cluster, and logs it for each of the nodes.
  * @throws CommandError with the exit code of its ending, unless it succeeds.
  */
-export async function changeAsUnit<Given extends Omit<ProposingRun, 'signal'>>(
-  run: Given,
+export async function changeAsUnit<Given extends Omit<ProposingSession, 'signal'>>(
+  session: Given,
   { nodes, signal, isLocked, ...proposal }: ShutdownUnit,
   half: (procedure: Run, confirmed: Confirmed<Given>) => Promise<Ending | undefined>,
 ): Promise<void> {
-  const { log } = run;
+  const { log } = session;
   const changes = nodes.map(({ name, role, talos }) => ({ name, role, from: talos, to: talos }));
   let why: string | undefined;
   const stop = await runProposal(
-    { ...run, signal: signal ?? new AbortController().signal },
-    { confirm: () => Promise.resolve(true), permissions: {}, ...proposal, changes },
+    { ...session, signal: signal ?? new AbortController().signal },
+    { confirm: () => Promise.resolve(true), permissions: {}, basis: CLUSTER_ONLY, ...proposal, changes },
     async (confirmed) => {
       const logged = nodeLog(log, changes, 'finished');
       for (const { name } of nodes) logged.started(name);

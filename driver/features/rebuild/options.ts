@@ -11,7 +11,7 @@ export interface RebuildOptions {
   held: HeldSecrets;
   policyPacks: string[];
   /** Of the program when the user was asked. */
-  programDigest?: string;
+  programDigest: string;
   record: RecordFile;
   consents: Consents;
   /** Snapshot to restore etcd from. Without one, etcd starts empty. */

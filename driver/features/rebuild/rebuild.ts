@@ -10,7 +10,6 @@ import { clusterAccess } from '../../engine/access/access';
 import { ClusterProgress } from '../../rollout/node/clusterProgress';
 import { Blocked, CommandError, ExitCode } from '../../run/exit';
 import { preview, update } from '../../engine/pulumi/engine';
-import { contextOf } from '../../rollout/common/update';
 import type { RunNode } from '../../run/runLog';
 import { forgetOutputs } from '../../engine/access/stackSecrets';
 import { type RunSession, stage } from '../../run/session';
@@ -25,7 +24,7 @@ import { recoverCluster } from './recovery';
 import { describeSnapshot } from './snapshot';
 import { awaitWorkloads, reportStorage } from './workloads';
 import { permissionsUpTo } from '../../plan/permissions';
-import { refuseOtherProgram } from '../../rollout/guards/otherProgram';
+import { requireProgram } from '../../rollout/guards/otherProgram';
 import { talosOf, proxmoxOf } from '../../engine/access/clients';
 import { clusterPorts } from '../../engine/access/ports';
 import { StackView } from '../../engine/view';
@@ -163,15 +162,15 @@ async function build(
     ...permissionsUpTo(Object.keys(config.nodes), 'configure'),
     ...permissionsUpTo(missing, 'delete'),
   };
-  refuseOtherProgram(options, 'its first update', 'rebuild');
+  requireProgram(stack, options.programDigest, 'its first update', 'rebuild');
   if (snapshot && nodes.length > 0)
     await recoverCluster({ ...options, state, snapshot: snapshot.file, permissions, onEvent }, session);
   else await adoptBootstrap(options, state, log.reconciled);
   if (!snapshot) await previewCharts(options, session);
-  refuseOtherProgram(options, 'its last update', 'rebuild');
+  requireProgram(stack, options.programDigest, 'its last update', 'rebuild');
   const what = {
     ...consents,
-    run: contextOf(session),
+    run: { runId: session.runId },
     permissions,
     onEvent,
     signal,
@@ -186,7 +185,7 @@ async function build(
 async function previewCharts({ stack, config }: RebuildOptions, session: RunSession): Promise<void> {
   const { cilium, gitops, bootstrap } = planCluster(config).addons;
   if (!(cilium || gitops || bootstrap) || (await readState(stack)).isBootstrapped()) return;
-  await preview(stack, { run: { ...contextOf(session), planOnly: true }, signal: session.signal });
+  await preview(stack, { run: { runId: session.runId, planOnly: true }, signal: session.signal });
 }
 
 /**

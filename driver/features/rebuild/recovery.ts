@@ -12,7 +12,6 @@ import { planCluster, targetOf } from '../../../config/plan';
 import { type Permissions, preview, update } from '../../engine/pulumi/engine';
 import { NODE_READY_TYPE, type StackState } from '../../engine/state/state';
 import { recordBootstrap } from '../../engine/repairs/repairs';
-import { contextOf } from '../../rollout/common/update';
 import { Blocked, CommandError, ExitCode, failAs } from '../../run/exit';
 import { CLUSTER_TARGETS } from '../../run/urn';
 import { type RunSession, stage } from '../../run/session';
@@ -59,8 +58,8 @@ async function buildMachines(options: RecoveryOptions, session: RunSession): Pro
       `The stack still has nodes of a cluster, so etcd cannot be restored from a snapshot. Next: ${proxOps('destroy')}`,
     );
   // If an earlier run has already restored etcd, the lease of the rollout in the snapshot must not stop this.
-  await preview(stack, { run: { ...contextOf(session), planOnly: true, restoresEtcd: true }, policyPacks, signal });
-  const run = { ...contextOf(session), beforeKubernetes: true };
+  await preview(stack, { run: { runId: session.runId, planOnly: true, restoresEtcd: true }, policyPacks, signal });
+  const run = { runId: session.runId, beforeKubernetes: true };
   // The user's own resources may need Kubernetes.
   await update(
     stack,

@@ -12,7 +12,6 @@ import { Blocked, CommandError } from '../../run/exit';
 import { planRoll, type RollPlan } from '../../plan/rollPlan';
 import { recordNewToken, restoreCredentials, rotateCredentials } from '../../engine/repairs/repairs';
 import { decryptedOutputs, forgetOutputs, setSecret } from '../../engine/access/stackSecrets';
-import { contextOf } from '../../rollout/common/update';
 import type { RunSession } from '../../run/session';
 import { bundleDifferences } from './bundle';
 import { mustBeSame } from './copy';
@@ -119,7 +118,7 @@ export async function refuseLostConfiguration(stack: Stack): Promise<void> {
 
 /** Updates everything that uses the credentials. @throws CommandError. The old credentials stay valid. */
 async function updateUsers(stack: Stack, session: RunSession): Promise<void> {
-  const options = { run: contextOf(session), signal: session.signal, message: 'prox-ops secrets rotate' };
+  const options = { run: { runId: session.runId }, signal: session.signal, message: 'prox-ops secrets rotate' };
   try {
     await update(stack, { ...options, permissions: {} }, session.log.reconciled);
   } catch (error) {

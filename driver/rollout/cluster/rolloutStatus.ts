@@ -9,7 +9,7 @@ import { FluxSuspension } from './fluxSuspension';
 import { readLease, isLeaseHeldByAnotherRun } from '../common/lease';
 import type { Result } from '../common/outcome';
 import type { ReadableStack } from '../../engine/state/directRead';
-import type { NodeUpdateOptions } from '../common/update';
+import type { Session } from '../common/run';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 
 /** The condition's reason when a run has ended. */
@@ -31,7 +31,7 @@ export class RolloutStatus {
 
   constructor(
     private readonly kubernetes: Kubernetes,
-    private readonly run: Pick<NodeUpdateOptions, 'log' | 'runId'>,
+    private readonly run: Pick<Session, 'log' | 'runId'>,
   ) {
     this.flux = new FluxSuspension(kubernetes, run);
   }
@@ -67,7 +67,7 @@ export class RolloutStatus {
  * @param result to report in the cluster. Undefined: a blocked run only resumes Flux, and changes nothing else.
  */
 export async function cleanUpAfterCrash(
-  run: Pick<NodeUpdateOptions, 'log' | 'runId'> & { stack: ReadableStack },
+  run: Pick<Session, 'log' | 'runId'> & { stack: ReadableStack },
   config: StackConfig,
   result?: Result,
 ): Promise<void> {

@@ -11,15 +11,14 @@ import { messageOf } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { bestEffort } from '../common/bestEffort';
 import { tryReadLease } from '../common/lease';
-import type { NodeUpdateOptions } from '../common/update';
+import type { Stack } from '@pulumi/pulumi/automation';
+import type { Session } from '../common/run';
 import { clusterPorts } from '../../engine/access/ports';
 import { warn } from '../../../tools/print';
 import { secrets } from '../../run/secretFilter';
 
-type Options = Pick<NodeUpdateOptions, 'stack' | 'log' | 'signal'>;
-
 /** None while a node is in progress. */
-async function outdatedComponents(stack: Options['stack']): Promise<ManifestComponent[]> {
+async function outdatedComponents(stack: Stack): Promise<ManifestComponent[]> {
   const access = await clusterAccess(stack, await stackConfig(stack));
   const { deps, clock } = clusterPorts(stack);
   const components = await waitingFor('Checking kube-proxy, flannel and CoreDNS', async () =>
@@ -30,7 +29,7 @@ async function outdatedComponents(stack: Options['stack']): Promise<ManifestComp
 }
 
 /** True also if that is not known. */
-export async function hasOutdatedComponents(stack: Options['stack']): Promise<boolean> {
+export async function hasOutdatedComponents(stack: Stack): Promise<boolean> {
   return outdatedComponents(stack).then(
     ({ length }) => length > 0,
     () => true,
@@ -38,11 +37,7 @@ export async function hasOutdatedComponents(stack: Options['stack']): Promise<bo
 }
 
 /** Updates of kube-proxy, flannel and CoreDNS that are due although no node changes. Warns if that is not known. */
-export async function plannedComponents(
-  stack: Options['stack'],
-  plan: RollPlan,
-  context: RolloutContext,
-): Promise<string[]> {
+export async function plannedComponents(stack: Stack, plan: RollPlan, context: RolloutContext): Promise<string[]> {
   if (plan.nodes.length > 0 || !kubernetesIn(context)) return [];
   try {
     return (await outdatedComponents(stack)).map(changeOf);
@@ -57,8 +52,7 @@ export async function plannedComponents(
 }
 
 /** One after the other. Call when no node is left to change. @returns why it stopped; undefined if it did not. */
-export async function updateComponents(options: Options): Promise<string | undefined> {
-  const { stack, log, signal } = options;
+export async function updateComponents({ stack, log, signal }: Session): Promise<string | undefined> {
   const outdated: ManifestComponent[] = [];
   const left = `kube-proxy, flannel and CoreDNS may be outdated. Next: ${proxOps('roll')}`;
   await bestEffort(log, 'cluster', async () => outdated.push(...(await outdatedComponents(stack))), left);

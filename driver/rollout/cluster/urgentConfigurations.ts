@@ -13,7 +13,9 @@ import { diagnoseCluster } from '../../plan/drift/compare';
 import type { RollPlan } from '../../plan/rollPlan';
 import type { RolloutContext } from '../../plan/rolloutContext';
 import { leaseIn } from '../common/lease';
-import { applyUpdate, withPermissions, type RollOptions } from '../common/update';
+import type { Request } from '../common/request';
+import { type Run, type Session, withPermissions } from '../common/run';
+import { applyUpdate } from '../common/update';
 import { permissionsUpTo } from '../../plan/permissions';
 import { StackView } from '../../engine/view';
 
@@ -24,7 +26,8 @@ import { StackView } from '../../engine/view';
 export function urgentConfigurations(
   { remaining }: Pick<RollPlan, 'remaining'>,
   context: Pick<RolloutContext, 'snapshot' | 'causes'>,
-  { stack, nodes, log }: Pick<RollOptions, 'stack' | 'nodes' | 'log'>,
+  { stack, log }: Pick<Session, 'stack' | 'log'>,
+  { nodes }: Pick<Request, 'nodes'>,
 ): ResourceChange[] {
   const { snapshot } = context;
   const lease = leaseIn(context);
@@ -66,14 +69,14 @@ function unhealthyNodes({ kubernetes, linstor, apiServers = [] }: ClusterSnapsho
  * A node that cannot be configured does not stop the rollout: a step that needs it fails later, with a better message.
  * @returns whether all were applied.
  */
-export async function configureFirst(options: RollOptions, urgent: ResourceChange[]): Promise<boolean> {
+export async function configureFirst(run: Run, urgent: ResourceChange[]): Promise<boolean> {
   if (urgent.length === 0) return false;
-  const { log, signal } = options;
+  const { log, signal } = run;
   const message = `prox-ops roll: configure ${namesOf(urgent)}`;
-  const run = { onlyNodes: urgent.flatMap(({ node = [] }) => node) };
-  const confirmed = withPermissions(options, permissionsUpTo(run.onlyNodes, 'configure'));
+  const onlyNodes = urgent.flatMap(({ node = [] }) => node);
+  const confirmed = withPermissions(run, permissionsUpTo(onlyNodes, 'configure'));
   try {
-    await applyUpdate(confirmed, { targets: urgent.map(({ urn }) => urn), run, message, signal });
+    await applyUpdate(confirmed, { targets: urgent.map(({ urn }) => urn), run: { onlyNodes }, message, signal });
     log.noteChange();
     return true;
   } catch (error) {
@@ -85,20 +88,19 @@ export async function configureFirst(options: RollOptions, urgent: ResourceChang
 
 /** @returns why the rollout is blocked, and what to do next. Undefined if machines that waited work now: then plan again. */
 export async function configureBlocked(
-  options: RollOptions,
+  run: Run,
   context: Pick<RolloutContext, 'config' | 'causes'>,
   urgent: ResourceChange[],
   blocked: string,
 ): Promise<string | undefined> {
-  if (urgent.length === 0 || !(await options.confirm({ nodes: [], prepare: [], remaining: urgent }))) return blocked;
-  if (!(await configureFirst(options, urgent))) return blocked;
+  if (!(await configureFirst(run, urgent))) return blocked;
   const waiting = waitingNodes(context.causes).filter((name) => urgent.some(({ node }) => node === name));
-  if (waiting.length > 0 && (await comeUp(options, waiting, context.config.rollout.nodeReadyTimeout))) return undefined;
+  if (waiting.length > 0 && (await comeUp(run, waiting, context.config.rollout.nodeReadyTimeout))) return undefined;
   return `${blocked}\nSince then, ${namesOf(urgent)} got a new machine configuration, which may fix this. Next: ${proxOps('roll')}`;
 }
 
 /** Whether these nodes and the Kubernetes API work within that many seconds. */
-function comeUp({ stack, log, signal }: RollOptions, names: string[], seconds: number): Promise<boolean> {
+function comeUp({ stack, log, signal }: Session, names: string[], seconds: number): Promise<boolean> {
   return until({
     clock: clusterPorts(stack).clock,
     signal,

@@ -4,9 +4,13 @@ import type { StackConfig } from '../../../config/schema';
 import { clusterPorts } from '../../engine/access/ports';
 import type { RunRecord } from '../../run/results';
 import { namesOf } from '../../show/planView';
-import type { RollOptions } from '../common/update';
+import type { Stack } from '@pulumi/pulumi/automation';
+import type { Request } from '../common/request';
 
-type Selection = Pick<RollOptions, 'stack' | 'nodes' | 'replace' | 'role' | 'maxNodes'>;
+type Selection = Pick<Request, 'nodes' | 'replace' | 'role' | 'maxNodes'>;
+
+/** With it, the command stays as it is. */
+export const ALL_NODES: Selection = { replace: [], maxNodes: Infinity };
 
 /**
  * The command that continues a confirmed rollout: its own selection, without the nodes that it has finished. It is kept in
@@ -17,11 +21,12 @@ export class Continuation {
   private readonly given: RunningCommand;
 
   constructor(
+    stack: Stack,
     private readonly selection: Selection,
     private readonly planned: string[],
     private readonly config: Pick<StackConfig, 'nodes'>,
   ) {
-    this.env = clusterPorts(selection.stack).deps.env;
+    this.env = clusterPorts(stack).deps.env;
     this.given = runningCommand(this.env);
     this.note(planned);
   }
@@ -35,8 +40,8 @@ export class Continuation {
 
   /** @param left the nodes that are not finished. @param begun those of them that may be half changed. */
   note(left: string[], begun: string[] = []): void {
-    const { nodes, replace = [], role, maxNodes } = this.selection;
-    if (nodes === undefined && role === undefined && maxNodes === undefined) return;
+    const { nodes, replace, role, maxNodes } = this.selection;
+    if (nodes === undefined && role === undefined && maxNodes === Infinity) return;
     // With no node left, the last update is, and a removed node can no longer be named.
     const finished = (nodes ?? this.planned).filter((name) => name in this.config.nodes);
     const names = left.length > 0 ? left : finished;

@@ -1,10 +1,11 @@
-import type { Consents, Permissions } from '../../engine/pulumi/engine';
+import type { Permissions } from '../../engine/pulumi/engine';
 import type { UsersLoss } from '../../engine/state/usersResources';
 import type { Deletion } from '../../engine/vms/doomed';
 import type { RunNode } from '../../run/events';
 import { notConfirmed } from '../../run/exit';
 import { type Result, stoppedBy } from '../common/outcome';
-import { consentsTo, type NodeUpdateOptions } from '../common/update';
+import { type Basis, type Confirmed, type Session, startRun } from '../common/run';
+import { consentsTo } from '../common/update';
 import { refuseOtherProgram } from '../guards/otherProgram';
 import { changeInOrder, type LoopRun } from './loop';
 
@@ -19,57 +20,55 @@ export interface Proposal {
   changes: Change[];
   /** The most that may happen to each node. */
   permissions: Permissions;
+  basis: Basis;
   /** The VMs that the run may delete. */
   deletions?: Deletion[] | undefined;
   /** The user's own resources that it deletes or replaces. */
   usersLosses?: UsersLoss[];
   /** Nodes that earlier runs have left out of service. */
   inProgress?: string[];
-  parallel?: number | undefined;
+  parallel?: number;
   /** Asks the user. */
   confirm: () => Promise<boolean>;
 }
 
-export type ProposingRun = LoopRun & Pick<NodeUpdateOptions, 'runId' | 'holder'>;
-
-/** A run whose plan is confirmed. The steps and the engine refuse whatever these fields do not allow. */
-export type Confirmed<Run> = Run & Consents & { permissions: Permissions };
+export type ProposingSession = Omit<LoopRun, 'basis'> & Pick<Session, 'runId' | 'holder'>;
 
 /**
  * Turns a plan into a permission. No command changes a node before this has returned.
  * @returns undefined if the user declines. @throws Blocked if the program was edited meanwhile.
  */
-export async function confirmRun<Run extends ProposingRun>(
-  run: Run,
+export async function confirmRun<Given extends ProposingSession>(
+  session: Given,
   proposal: Proposal,
-): Promise<Confirmed<Run> | undefined> {
-  const { command, again = command, changes, permissions, deletions, usersLosses } = proposal;
+): Promise<Confirmed<Given> | undefined> {
+  const { command, again = command, changes, permissions, basis, deletions, usersLosses } = proposal;
   if (!(await proposal.confirm())) return undefined;
-  refuseOtherProgram(run, 'its first change', again);
-  const consents = consentsTo(run.log, deletions, usersLosses);
+  refuseOtherProgram({ ...session, basis }, 'its first change', again);
+  const consents = consentsTo(session.log, deletions, usersLosses);
   // An `up` without a node often has nothing to do, and a start would notify the user.
-  if (command !== 'up' || changes.length > 0) logStart(run, proposal);
-  return { ...run, ...consents, permissions };
+  if (command !== 'up' || changes.length > 0) logStart(session, proposal);
+  return startRun(session, permissions, basis, consents);
 }
 
 /**
  * The whole run of a command that changes its nodes in one go.
  * @returns why it has stopped; undefined if the change has succeeded.
  */
-export async function runProposal<Run extends ProposingRun>(
-  run: Run,
+export async function runProposal<Given extends ProposingSession>(
+  session: Given,
   proposal: Proposal,
-  change: (confirmed: Confirmed<Run>) => Promise<unknown>,
+  change: (confirmed: Confirmed<Given>) => Promise<unknown>,
 ): Promise<Result | undefined> {
   const { command, again = command, changes } = proposal;
-  const confirmed = await confirmRun(run, proposal);
-  if (!confirmed) return stoppedBy(notConfirmed(), run.log);
+  const confirmed = await confirmRun(session, proposal);
+  if (!confirmed) return stoppedBy(notConfirmed(), session.log);
   const all = (): Promise<Change[]> => Promise.resolve(changes);
   return changeInOrder(confirmed, { again, changes, nextBatch: all, change: () => change(confirmed) });
 }
 
 function logStart(
-  { log, runId, holder, stack }: ProposingRun,
+  { log, runId, holder, stack }: ProposingSession,
   { command, changes, inProgress, parallel = 1 }: Proposal,
 ): void {
   const shown = ({ name, role, from, to, kubernetes, watch, expectedMs }: Change, own: Change[]): RunNode => {

@@ -4,11 +4,11 @@ import type { ReadableStack } from '../../engine/state/directRead';
 import { ExitCode } from '../../run/exit';
 import { failureIn, recordOf } from '../../run/record';
 import { exitCodeOf, type Result, stopped } from '../common/outcome';
-import type { NodeUpdateOptions } from '../common/update';
+import type { Run } from '../common/run';
 import { refuseOtherProgram } from '../guards/otherProgram';
 import type { Continuation } from './continuation';
 
-export type LoopRun = Pick<NodeUpdateOptions, 'log' | 'signal' | 'programDigest'> & { stack: ReadableStack };
+export type LoopRun = Pick<Run, 'log' | 'signal' | 'basis'> & { stack: ReadableStack };
 
 /** What the commands do differently in the loop. */
 export interface NodeLoop<Change> {

@@ -6,7 +6,7 @@ import { UpdateError } from '../../engine/pulumi/engine';
 import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
 import { CommandError } from '../../run/exit';
 import { mayPrecedeTemplates, neededBy, prepareFor, removeBegunTemplates } from '../common/prepare';
-import type { RollOptions } from '../common/update';
+import type { Run } from '../common/run';
 import { pullKubernetesImages } from '../methods/kubernetesImages';
 import { stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
@@ -22,7 +22,7 @@ export class Preparation {
 
   /** @param plan `removed` has the templates whose creation was interrupted, if the user has confirmed their removal. */
   constructor(
-    private readonly options: RollOptions,
+    private readonly run: Run,
     private readonly config: StackConfig,
     { prepare, removed = [] }: Pick<RollPlan, 'prepare' | 'removed'>,
   ) {
@@ -39,24 +39,24 @@ export class Preparation {
   onlyFor(nodes: PlannedNode[]): Promise<string | undefined> {
     const needed = neededBy(this.config, this.left, nodes);
     return failureOf(async () => {
-      if (this.hasBegunTemplates) await removeBegunTemplates(this.options, needed);
+      if (this.hasBegunTemplates) await removeBegunTemplates(this.run, needed);
       await this.create(needed);
     });
   }
 
   /** For a node that is in service. @param nodes the changes that are left, beginning with its own. */
   async beforeNode(nodes: PlannedNode[]): Promise<string | undefined> {
-    const { options, isFirstNode } = this;
+    const { run, isFirstNode } = this;
     const [next] = nodes as [PlannedNode];
     this.isFirstNode = false;
-    const mayWait = this.left.length === 0 || (await mayPrecedeTemplates(options, this.left, next));
-    const [failure] = mayWait ? [] : await Promise.all([this.finish(), isFirstNode && startTestPods(options, next)]);
-    return failure ?? (isFirstNode ? failureOf(() => pullKubernetesImages(options, nodes)) : undefined);
+    const mayWait = this.left.length === 0 || (await mayPrecedeTemplates(run, this.left, next));
+    const [failure] = mayWait ? [] : await Promise.all([this.finish(), isFirstNode && startTestPods(run, next)]);
+    return failure ?? (isFirstNode ? failureOf(() => pullKubernetesImages(run, nodes)) : undefined);
   }
 
   finish(): Promise<string | undefined> {
     return failureOf(async () => {
-      if (this.hasBegunTemplates) await removeBegunTemplates(this.options);
+      if (this.hasBegunTemplates) await removeBegunTemplates(this.run);
       this.hasBegunTemplates = false;
       await this.create(this.left);
     });
@@ -64,16 +64,16 @@ export class Preparation {
 
   private async create(prepare: ResourceChange[]): Promise<void> {
     if (prepare.length === 0) return;
-    if (this.options.signal.aborted) throw new CommandError('The run was stopped on request.');
-    await prepareFor(this.options, { prepare, nodes: [] }, 'roll');
+    if (this.run.signal.aborted) throw new CommandError('The run was stopped on request.');
+    await prepareFor(this.run, { prepare, nodes: [] }, 'roll');
     this.left = this.left.filter((change) => !prepare.includes(change));
   }
 }
 
 /** They run while the node waits for the templates. If they cannot start, its check starts them, and reports why. */
-async function startTestPods(options: RollOptions, { name }: PlannedNode): Promise<void> {
-  await nodeInputs(options.stack, name)
-    .then(({ inputs }) => new NodeSteps(inputs, stepOptions(options, name)).withoutLease('preflight', startFirstProbes))
+async function startTestPods(run: Run, { name }: PlannedNode): Promise<void> {
+  await nodeInputs(run.stack, name)
+    .then(({ inputs }) => new NodeSteps(inputs, stepOptions(run, name)).withoutLease('preflight', startFirstProbes))
     .catch(() => undefined);
 }
 

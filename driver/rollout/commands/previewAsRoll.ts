@@ -1,8 +1,7 @@
 import { blocks } from '@prox-ops/operations/diagnosis/gates';
 import type { Stack } from '@pulumi/pulumi/automation';
-import type { PlanOptions } from '../../../config/planner/planner';
 import { heldNodes } from '../../../config/releases/held';
-import { type EarlyOptions, findEarlyBlockers } from '../../plan/earlyBlockers';
+import { findEarlyBlockers } from '../../plan/earlyBlockers';
 import { preflightRequest } from '../../plan/preflightRequest';
 import { readPlan, type FullPlan } from '../../plan/readPlan';
 import { stillRequested, unfinishedOfBatch } from '../methods/nodesInProgress';
@@ -11,9 +10,17 @@ import { readRolloutContext, type RolloutContext } from '../../plan/rolloutConte
 import { leaseIn, tryReadLease } from '../common/lease';
 import type { StackView } from '../../engine/view';
 import { namesInProgress } from '../common/namesInProgress';
+import type { EarlyBlockersListener, Request } from '../common/request';
 
 /** @param acceptUsedIds the run first removes the VMs whose creation was interrupted. */
-type Preview = (replace: string[], acceptUsedIds: boolean) => Promise<RollPlan>;
+type Previewer = (replace: string[], acceptUsedIds: boolean) => Promise<RollPlan>;
+
+/** `plan` has no id, and previews without policies. */
+interface Reader {
+  runId?: string;
+  preview?: Previewer;
+  onEarlyBlockers?: EarlyBlockersListener | undefined;
+}
 
 /**
  * The preview that `roll` acts on, and the cluster. They are usually read at the same time. After an interrupted run, the
@@ -22,13 +29,22 @@ type Preview = (replace: string[], acceptUsedIds: boolean) => Promise<RollPlan>;
  */
 export async function previewAsRoll(
   view: StackView<Stack>,
-  options: EarlyOptions & { runId?: string } = {},
-  preview: Preview = (forced, acceptUsedIds) => planRoll(view, { acceptUsedIds }, [], forced),
+  request: Request,
+  reader: Reader,
 ): Promise<{ previewed: RollPlan; cluster: RolloutContext; requested: string[] }> {
-  const { replace = [], runId } = options;
+  const { replace } = request;
+  const {
+    runId,
+    onEarlyBlockers,
+    preview = (forced, acceptUsedIds) => planRoll(view, { acceptUsedIds }, [], forced),
+  } = reader;
   const early = wasInterrupted(view).then((isSo) => (isSo ? undefined : preview(replace, false)));
   const reading = readRolloutContext(view);
-  await Promise.allSettled([early, reading, showEarlyBlockers(view.stack, reading, early, options)]);
+  await Promise.allSettled([
+    early,
+    reading,
+    onEarlyBlockers && showEarlyBlockers(view.stack, reading, early, request, onEarlyBlockers),
+  ]);
   const cluster = await reading.catch(async (error: unknown) => {
     // The error of a preview names a mistake in the stack file better.
     await early;
@@ -45,12 +61,12 @@ async function showEarlyBlockers(
   stack: Stack,
   reading: Promise<RolloutContext>,
   previewing: Promise<unknown>,
-  options: EarlyOptions,
+  request: Request,
+  show: EarlyBlockersListener,
 ): Promise<void> {
-  if (!options.onEarlyBlockers) return;
-  const finding = reading.then((cluster) => findEarlyBlockers(stack, cluster, options));
+  const finding = reading.then((cluster) => findEarlyBlockers(stack, cluster, request));
   const blockers = await Promise.race([previewing.then(() => []), finding]);
-  if (blockers.length > 0) options.onEarlyBlockers(blockers);
+  if (blockers.length > 0) show(blockers);
 }
 
 async function wasInterrupted(view: StackView<Stack>): Promise<boolean> {
@@ -64,9 +80,9 @@ export async function planAsRoll(
   stack: Stack,
   previewed: RollPlan,
   cluster: RolloutContext,
-  options: PlanOptions,
+  request: Request,
 ): Promise<FullPlan> {
-  const plan = await readPlan(stack, previewed, cluster, { ...options, unfinished: unfinishedOfBatch(cluster) });
+  const plan = await readPlan(stack, previewed, cluster, { ...request, unfinished: unfinishedOfBatch(cluster) });
   return { ...plan, held: heldNodes(cluster.config), downNodes: downForLastUpdate(plan, cluster) };
 }
 

@@ -7,7 +7,7 @@ import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { requirePreflight } from '../guards/blockers';
 import { procedureRun, stepOptions } from '../node/procedureRun';
 import type { RunningNode } from '../node/runningNode';
-import type { NodeUpdateOptions } from '../common/update';
+import { CLUSTER_ONLY, type Session } from '../common/run';
 import { absenceOf } from '../../plan/preflightRequest';
 import { readRolloutContext } from '../../plan/rolloutContext';
 import { permissionsUpTo } from '../../plan/permissions';
@@ -23,26 +23,27 @@ export interface RebootOptions {
 
 /** Drains a node, reboots it through Talos and returns it to service. */
 export async function rebootNode(
-  run: NodeUpdateOptions,
+  session: Session,
   { config, planned, inputs }: RunningNode,
   { mode, timeout }: RebootOptions,
   confirm: (question: string) => Promise<boolean>,
 ): Promise<ExitCode> {
-  const { stack, signal } = run;
+  const { stack, signal } = session;
   const { name, role } = planned;
   const { talos } = inputs.release;
   const context = await readRolloutContext(new StackView(stack), 'causes');
   const change = absenceOf(inputs.node, 'reboot', talos);
-  await requirePreflight(run, { command: 'reboot', nodes: [change], prepare: [] }, context);
+  await requirePreflight(session, { command: 'reboot', nodes: [change], prepare: [] }, context);
   const proposal = {
     command: 'reboot',
     again: `reboot ${name}`,
     changes: [{ name, role, from: talos, to: talos }],
     permissions: permissionsUpTo([name], 'stop'),
+    basis: CLUSTER_ONLY,
     confirm: async () => !signal.aborted && confirm(`Drain ${name}, reboot it and uncordon it?`),
   };
   const settings = { ...inputs.settings, ...(timeout !== undefined && { nodeReadyTimeout: timeout }) };
-  const stop = await runProposal(run, proposal, async (confirmed) => {
+  const stop = await runProposal(session, proposal, async (confirmed) => {
     const reboot = new Reboot(
       { ...inputs, settings },
       stepOptions(confirmed, name),
@@ -50,7 +51,7 @@ export async function rebootNode(
     );
     await changeNodes([reboot], procedureRun(confirmed, proposal.changes, 'rebooted'));
     // A rollout that has found the lease held leaves Flux to its holder.
-    await cleanUpAfterCrash(run, config);
+    await cleanUpAfterCrash(session, config);
   });
   return stop?.exitCode ?? ExitCode.ok;
 }

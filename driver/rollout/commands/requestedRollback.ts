@@ -17,7 +17,7 @@ import { oppositeOf, type RunningRelease, slotOf, slotWith } from '../../../conf
 import type { StackConfig } from '../../../config/schema';
 import type { StackState } from '../../engine/state/state';
 import { previewForNodes } from '../common/ownViolations';
-import { neededBy, templateIdsIn, withPreview } from '../common/prepare';
+import { neededBy, templateIdsIn } from '../common/prepare';
 import { type WayBack, wayBackTo, noWayBack, talosRollback } from '../methods/wayBack';
 import { wantedSchematics } from '../../engine/state/schematics';
 import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
@@ -29,15 +29,14 @@ import { Blocked, ExitCode } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { absenceOf, type PreflightPlan } from '../../plan/preflightRequest';
 import { readRolloutContext } from '../../plan/rolloutContext';
-import { planPorts } from '../../plan/ports';
 import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { refuse, requirePreflight } from '../guards/blockers';
 import { readLease } from '../common/lease';
 import { Replacement } from '../methods/replace';
-import { forRollback, rollBack } from '../methods/rollback';
-import { stepOptions } from '../node/procedureRun';
+import { rollBack } from '../methods/rollback';
+import { unpermittedStepOptions } from '../node/procedureRun';
 import { nodeInputs, type RunningNode, runningNode, runningUnlessDown } from '../node/runningNode';
-import type { NodeUpdateOptions } from '../common/update';
+import { basisOf, readDigests, type Run, type Session, unstoppable } from '../common/run';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { recordInState } from '../methods/recordInState';
 import { permissionsUpTo } from '../../plan/permissions';
@@ -51,12 +50,14 @@ import { keptLines } from '../../plan/heldNodes';
 
 /** Gives a node the release that it ran before. Call `reconcile` first. @throws Blocked; then nothing was changed. */
 export async function rollBackOnRequest(
-  run: NodeUpdateOptions,
+  given: Session,
   name: string,
   confirm: (question: string) => Promise<boolean>,
 ): Promise<ExitCode> {
-  const options = { ...forRollback(run), programDigest: planPorts(run.stack).programDigest(run.stack) };
-  const { stack } = options;
+  // Ctrl-C can only prevent the confirmation.
+  const session = unstoppable(given);
+  const { stack } = session;
+  const digests = readDigests(stack);
   const view = new StackView(stack);
   const { config, state } = await view.configAndState();
   const kept = config.nodes[name]?.release;
@@ -72,8 +73,8 @@ export async function rollBackOnRequest(
   if (typeof way === 'string') throw new Blocked(`${name} cannot be rolled back, because ${way}.`);
   const { talos: to, kubernetes } = release;
   const { slot } = way;
-  const plan = await previewWayBack(options, view, name, way);
-  const { methodWith, from, replacement } = await methodFor(options, view, name, way, plan);
+  const plan = await previewWayBack(session, view, name, way);
+  const { methodWith, from, replacement } = await methodFor(session, view, name, way, plan);
   const needsTemplates = Boolean(replacement?.prepare.length);
   const replaces = replacement !== undefined;
   const obstacle = await noWayBack(stack, name, to, replaces ? 'roll back' : 'finish');
@@ -83,7 +84,7 @@ export async function rollBackOnRequest(
     );
   const ofFactory = release.schematic !== undefined && !isOwnInstaller(release.schematic);
   if (ofFactory && release.schematic !== wantedSchematics(state)[config.nodes[name]?.variant ?? ''])
-    options.log.progress(
+    session.log.progress(
       'it ran that release with other extensions or kernel arguments than the stack file has, and a rollback does not ' +
         `revert that edit. If they are the cause, revert them in the stack file, and run ${proxOps('roll')}`,
       name,
@@ -93,7 +94,7 @@ export async function rollBackOnRequest(
   const deletions = replaces ? await askAboutNodes(stack, state, [name], 'data') : [];
   const { node } = (await nodeInputs(stack, name)).inputs;
   const inPlaceChange = { ...absenceOf(node, 'upgrade', from), to, release };
-  const begun = await preflight(run, view, way, { nodes: [inPlaceChange], prepare: [], ...replacement, deletions });
+  const begun = await preflight(session, view, way, { nodes: [inPlaceChange], prepare: [], ...replacement, deletions });
   const doubts = [
     ...deletions.map(doubtText),
     ...begun.map(
@@ -106,24 +107,25 @@ export async function rollBackOnRequest(
     again: `rollback ${name}`,
     changes: [{ name, role: config.nodes[name]?.role ?? '', from, to, action: planned }],
     permissions: permissionsUpTo([name], replaces ? 'delete' : 'stop'),
+    basis: basisOf(digests, plan.changes ?? [], 'unchecked'),
     deletions,
-    confirm: async () => !run.signal.aborted && confirm(`${doubts.join('')} ${question}`.trim()),
+    confirm: async () => !given.signal.aborted && confirm(`${doubts.join('')} ${question}`.trim()),
   };
-  const stop = await runProposal(withPreview(options, plan), proposal, async (confirmed) => {
+  const stop = await runProposal(session, proposal, async (confirmed) => {
     const why = 'The command rollback has asked for it.';
-    const ending = await rollBack(options, methodWith(confirmed), { way: { ...way, needsTemplates }, from, to, why });
+    const ending = await rollBack(confirmed, methodWith(confirmed), { way: { ...way, needsTemplates }, from, to, why });
     const after = await stackConfig(stack);
     // A rollout that has lost the Kubernetes API could not resume Flux.
-    await cleanUpAfterCrash(options, after);
+    await cleanUpAfterCrash(session, after);
     if (ending === 'changed' && slotOf(after, name) !== after.releases.active)
-      for (const line of keptLines([name])) run.log.notice('rollback', line);
+      for (const line of keptLines([name])) session.log.notice('rollback', line);
   });
   return stop?.exitCode ?? ExitCode.ok;
 }
 
 /** Another VM may have the id of a template that this node does not need. The preflight checks the ids that it does. */
 function previewWayBack(
-  { policyPacks }: NodeUpdateOptions,
+  { policyPacks }: Session,
   view: StackView<Stack>,
   name: string,
   { run }: WayBack,
@@ -139,7 +141,7 @@ function previewWayBack(
  * @returns the node's template, if its creation was interrupted. @throws Blocked.
  */
 async function preflight(
-  run: NodeUpdateOptions,
+  session: Session,
   view: StackView<Stack>,
   { config }: WayBack,
   plan: PreflightPlan,
@@ -152,7 +154,7 @@ async function preflight(
   );
   const manual = context.machines ? findingsOfPlan(config, context.machines, replaced, []) : [];
   const manualChanges = manual.filter(({ node }) => replaced.some(({ name }) => name === node));
-  await requirePreflight(run, { ...plan, command: 'rollback', manualChanges }, { ...context, config });
+  await requirePreflight(session, { ...plan, command: 'rollback', manualChanges }, { ...context, config });
   return context.interruptedVms.filter(({ vm }) => vm.kind === 'template');
 }
 
@@ -180,20 +182,20 @@ function previousRelease(
 
 /** How a node goes back. The method is made once the user has confirmed it. */
 interface ChosenMethod {
-  methodWith: (confirmed: NodeUpdateOptions) => ChangeMethod;
+  methodWith: (confirmed: Run) => ChangeMethod;
   from: string;
   replacement?: Pick<PreflightPlan, 'nodes' | 'prepare'>;
 }
 
 async function methodFor(
-  given: NodeUpdateOptions,
+  session: Session,
   view: StackView<Stack>,
   name: string,
   way: WayBack,
   plan: RollPlan,
   isForced = false,
 ): Promise<ChosenMethod> {
-  const { stack } = given;
+  const { stack } = session;
   const { talos: to } = way.release;
   const { config, state } = await view.configAndState();
   refuse((await readPlan(stack, plan, { config, state }, { nodes: [] })).refused ?? []);
@@ -201,7 +203,7 @@ async function methodFor(
   if (node?.metal) return inPlace(stack, node, way);
   if (node) {
     const back = { ...(await withOwnDrawbacks(stack, { config, state }, node)), action: 'roll back' as const };
-    await enforceChangePolicies(given, plan, [back]);
+    await enforceChangePolicies(session, plan, [back]);
     const [noDisk, needs] = [noDiskFor(way.config, name), needNewVm(node)];
     if (noDisk && needs.length > 0)
       throw new Blocked(`${noNewVm(name, noDisk)} Its rollback needs one: ${reasonsOf(needs)}.`);
@@ -232,7 +234,7 @@ async function methodFor(
   const isHeld = (await readLease(stack))?.inProgress.some((one) => one.node === name);
   // A machine does not report which own installer it has.
   const mayDiffer = isOwnInstaller(runs?.schematic) || isOwnInstaller(running?.joined?.schematic);
-  if (running && isHeld && (mayDiffer || (await mayBootOther(given, running)))) return install(running);
+  if (running && isHeld && (mayDiffer || (await mayBootOther(session, running)))) return install(running);
   if (isForced || !isHeld) throw new Blocked(`${name} already runs ${to}, so there is nothing to roll back.`);
   // Its machine does not boot, or has a new Kubernetes.
   if (config.nodes[name]?.metal)
@@ -240,7 +242,7 @@ async function methodFor(
       `${name} cannot be rolled back by a replacement, because it has no VM. If it does not boot, choose the previous Talos in ` +
         `its boot menu, and run ${proxOps('abort')}`,
     );
-  return methodFor(given, view, name, way, await previewWayBack(given, view, name, way, [name]), true);
+  return methodFor(session, view, name, way, await previewWayBack(session, view, name, way, [name]), true);
 }
 
 /** @param config as it will be after the rollback. */
@@ -257,18 +259,14 @@ async function isNewVmWorse(view: StackView<Stack>, back: PlannedNode, config: S
 }
 
 /** If Proxmox does not answer, the preflight of the replacement says so. */
-async function withOwnDrawbacks(
-  stack: NodeUpdateOptions['stack'],
-  known: StackAndState,
-  node: PlannedNode,
-): Promise<PlannedNode> {
+async function withOwnDrawbacks(stack: Stack, known: StackAndState, node: PlannedNode): Promise<PlannedNode> {
   const vmId = node.oldVmId ?? node.vmId;
   const vm = await (await proxmoxOf(stack, known.config)).vm(vmId).catch(onError([ProxmoxError], () => undefined));
   return withDrawbacks([node], known, () => vm?.config && liveOptions(vm.config, vmId))[0] ?? node;
 }
 
-function mayBootOther(options: NodeUpdateOptions, { inputs }: RunningNode): Promise<boolean> {
-  const steps = new NodeSteps(inputs, stepOptions(options, inputs.node.name));
+function mayBootOther(session: Session, { inputs }: RunningNode): Promise<boolean> {
+  const steps = new NodeSteps(inputs, unpermittedStepOptions(session, inputs.node.name));
   return steps.withoutLease('roll back', hasPendingInstallation);
 }
 
@@ -276,11 +274,7 @@ function mayBootOther(options: NodeUpdateOptions, { inputs }: RunningNode): Prom
  * A node without a VM, without a disk image, or whose new VM would be worse, gets its previous Talos from its installer.
  * @throws Blocked if Kubernetes differs, too.
  */
-async function inPlace(
-  stack: NodeUpdateOptions['stack'],
-  node: PlannedNode,
-  { slot, config }: WayBack,
-): Promise<ChosenMethod> {
+async function inPlace(stack: Stack, node: PlannedNode, { slot, config }: WayBack): Promise<ChosenMethod> {
   const { name, to, kubernetes } = node;
   if (kubernetes)
     throw new Blocked(
@@ -304,7 +298,7 @@ async function inPlace(
   // The state gets the schematic that was installed, not a newer one of the stack file.
   const inRun = { slot, inPlace: { release: previous } };
   const recorded = { what: `Talos ${to}`, again: proxOps(`rollback ${name}`), inRun };
-  const methodWith = (confirmed: NodeUpdateOptions): ChangeMethod => {
+  const methodWith = (confirmed: Run): ChangeMethod => {
     const method: ChangeMethod = talosRollback(confirmed, { ...running, joined: previous }, release);
     method.record = () => recordInState(confirmed, planned, { ...node, action: 'roll back' }, recorded);
     return method;

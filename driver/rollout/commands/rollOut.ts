@@ -20,7 +20,8 @@ import { prepareFor } from '../common/prepare';
 import { Preparation } from './preparation';
 import { RolloutStatus } from '../cluster/rolloutStatus';
 import { hasOutdatedComponents, updateComponents } from '../cluster/talosManifests';
-import { applyUpdate, type RollOptions } from '../common/update';
+import type { Digests, Run } from '../common/run';
+import { applyUpdate } from '../common/update';
 import { refuseOtherProgram } from '../guards/otherProgram';
 import { prepareSkip, type SkipUpdate } from '../common/lastUpdate';
 import { type NodeRollout, paused, rollNodes, stoppedByPreparation } from './rollNodes';
@@ -29,8 +30,14 @@ import { heldNodes } from '../../../config/releases/held';
 import { isSameRelease } from '../../../config/releases/slots';
 import { rolledBackText } from '../../plan/failedReleases';
 import { heldLines } from '../../plan/heldNodes';
+import { namesOf } from '../../show/planView';
+import { configureFirst } from '../cluster/urgentConfigurations';
+import { type Attempt, type ConfirmedPass, type End, exit, onlyRestores } from './attempt';
+import { ALL_NODES, Continuation } from './continuation';
 
 interface Rollout extends NodeRollout {
+  onlyRestores: boolean;
+  digests: Digests;
   kubernetes: Kubernetes;
   skipUpdate: SkipUpdate;
   /** The machines after the last change. */
@@ -48,47 +55,75 @@ const STAGES = [
   nameUnready,
 ];
 
-/** Suspends Flux, runs the stages, and resumes Flux however they end. */
-export async function rollOut(
-  options: RollOptions,
-  config: StackConfig,
-  confirmed: Pick<Rollout, 'plan' | 'nodes' | 'deadline' | 'continuation' | 'inProgress'>,
-): Promise<Result> {
-  const skipUpdate = await prepareSkip(options, confirmed.plan.changes);
-  const kubernetes = await connectKubernetes(options.stack, config);
-  const status = new RolloutStatus(kubernetes, options);
-  await status.flux.suspend(parseKustomizations(options.suspendFlux ?? config.rollout.suspendFlux));
-  await status.rolling(`${counted(confirmed.nodes.length, 'node')} to go`);
-  const run: RollOptions = {
-    ...options,
-    goneNodes: confirmed.plan.goneNodes,
-    beforeUpdate: () => status.flux.suspendAgain(),
-    awaitingUpdate: new Map(),
+/** The last phase of `roll`. */
+export async function rollOut(pass: ConfirmedPass): Promise<End> {
+  const { attempt, context, plan, urgent, run } = pass;
+  // After a part, the whole rollout is the one to continue.
+  const selection = attempt.scope === 'whole' ? attempt.request : ALL_NODES;
+  const continuation = new Continuation(run.stack, selection, namesOf(plan.nodes), context.config);
+  try {
+    await configureFirst(run, urgent);
+    return exit(await runStages(await beginRollout(pass, continuation), context.config));
+  } finally {
+    continuation.end();
+  }
+}
+
+/** Suspends Flux. */
+async function beginRollout(pass: ConfirmedPass, continuation: Continuation): Promise<Rollout> {
+  const { attempt, context, plan, digests, deadline, inProgress } = pass;
+  const [{ request, caller }, { config, snapshot }] = [attempt, context];
+  const skipUpdate = await prepareSkip({ ...pass.run, ...digests }, plan.changes);
+  const kubernetes = await connectKubernetes(pass.run.stack, config);
+  const status = new RolloutStatus(kubernetes, pass.run);
+  // Without a cluster, an interrupted run has suspended Flux already, and that is saved with etcd.
+  const suspended = 'unbuilt' in snapshot ? [] : (request.suspendFlux ?? config.rollout.suspendFlux);
+  await status.flux.suspend(parseKustomizations(suspended));
+  await status.rolling(`${counted(plan.nodes.length, 'node')} to go`);
+  const run: Run = { ...pass.run, beforeUpdate: () => status.flux.suspendAgain() };
+  run.progress.goneNodes = plan.goneNodes ?? [];
+  return {
+    run,
+    request,
+    caller,
+    plan,
+    nodes: plan.nodes,
+    onlyRestores: onlyRestores(attempt),
+    digests,
+    deadline,
+    inProgress,
+    continuation,
+    kubernetes,
+    status,
+    skipUpdate,
+    preparation: new Preparation(run, config, plan),
   };
-  const preparation = new Preparation(run, config, confirmed.plan);
-  const rollout: Rollout = { ...confirmed, options: run, kubernetes, status, skipUpdate, preparation };
+}
+
+/** Resumes Flux however they end. */
+async function runStages(rollout: Rollout, config: StackConfig): Promise<Result> {
+  const { run, plan, status, continuation } = rollout;
   let result: Result | undefined;
   try {
     for (const stage of STAGES) result ??= await stage(rollout);
-    confirmed.continuation.end();
+    continuation.end();
     result ??= unlessUnapplied(
-      unlessIncomplete(done(rollout), options, config, confirmed.nodes),
-      (rollout.after ?? rollout.plan).manualChanges,
+      unlessIncomplete(done(rollout), rollout, config, plan.nodes),
+      (rollout.after ?? plan).manualChanges,
     );
     return result;
   } catch (error) {
     if (!(error instanceof Blocked)) throw error;
-    return (result = stoppedBy(error, options.log));
+    return (result = stoppedBy(error, run.log));
   } finally {
-    const cause = options.signal.aborted ? 'on request' : 'by an unexpected error';
+    const cause = run.signal.aborted ? 'on request' : 'by an unexpected error';
     // Flux and the labels of nodes belong to the run that holds the lease.
-    if (!(await isLeaseHeldByAnotherRun(options)))
-      await status.end(result ?? stopped(ExitCode.error, `stopped ${cause}`));
+    if (!(await isLeaseHeldByAnotherRun(run))) await status.end(result ?? stopped(ExitCode.error, `stopped ${cause}`));
   }
 }
 
-function done({ options, plan: { downNodes = [] } }: Rollout): Result {
-  const left = [...new Set([...recordOf(options.log.events).remaining, ...downNodes])];
+function done({ run, plan: { downNodes = [] } }: Rollout): Result {
+  const left = [...new Set([...recordOf(run.log.events).remaining, ...downNodes])];
   const [differ, them] = left.length === 1 ? ['differs', 'it'] : ['differ', 'them'];
   const next =
     downNodes.length > 0
@@ -99,18 +134,18 @@ function done({ options, plan: { downNodes = [] } }: Rollout): Result {
 }
 
 async function resumeNodes(rollout: Rollout): Promise<Result | undefined> {
-  const { options, plan, nodes, preparation, inProgress } = rollout;
+  const { run, plan, nodes, preparation, inProgress } = rollout;
   try {
-    await prepareFor(options, { prepare: [], nodes }, 'roll');
+    await prepareFor(run, { prepare: [], nodes }, 'roll');
     // The members of a batch that have no VM get theirs when it is resumed.
     const withoutVm = plan.pending.filter(({ name, action }) => action === 'finish' && inProgress.includes(name));
     const failure =
       inProgress.length > 1 && (await stoppedByPreparation(rollout, await preparation.onlyFor(withoutVm)));
     if (failure) return failure;
-    rollout.nodes = await resumeNodesInProgress(options, plan.pending, nodes, (node) => preparation.lacks(node));
+    rollout.nodes = await resumeNodesInProgress(run, plan.pending, nodes, (node) => preparation.lacks(node));
     return undefined;
   } catch (error) {
-    return stoppedBy(error, options.log);
+    return stoppedBy(error, run.log);
   }
 }
 
@@ -120,12 +155,13 @@ async function finishPreparation(rollout: Rollout): Promise<Result | undefined> 
 
 /** An update of the whole stack does that, too. */
 async function finishRecorded(rollout: Rollout): Promise<undefined> {
-  const { options, plan } = rollout;
-  if (options.onlyRestores) return;
-  if (!options.awaitingUpdate?.size || (nodesLeftOut(plan).length === 0 && needsWholeUpdate(rollout))) return;
-  if (await rollout.skipUpdate(options.awaitingUpdate)) return;
-  refuseOtherProgram(options, 'its last changes', 'roll');
-  await updateRecorded(options);
+  const { run, plan } = rollout;
+  if (rollout.onlyRestores) return;
+  const { awaitingUpdate } = run.progress;
+  if (awaitingUpdate.size === 0 || (nodesLeftOut(plan).length === 0 && needsWholeUpdate(rollout))) return;
+  if (await rollout.skipUpdate(awaitingUpdate)) return;
+  refuseOtherProgram(run, 'its last changes', 'roll');
+  await updateRecorded(run);
 }
 
 /** The state may have forgotten dependencies because of a removed node, or those of the user's resources on a changed one. */
@@ -136,34 +172,34 @@ function needsWholeUpdate({ plan, nodes }: Rollout): boolean {
 
 /** Applies changes that replace no node, and deletes templates that are no longer used, if no node is left to change. */
 async function applyRemainingChanges(rollout: Rollout): Promise<Result | undefined> {
-  const { options, plan, deadline } = rollout;
-  const { stack, signal } = options;
-  if (nodesLeftOut(plan).length > 0 || options.onlyRestores) return undefined;
-  const pause = await options.whyPaused?.();
+  const { run, caller, plan, deadline } = rollout;
+  const { stack, signal } = run;
+  if (nodesLeftOut(plan).length > 0 || rollout.onlyRestores) return undefined;
+  const pause = await caller.whyPaused();
   if ((pause !== undefined || deadline.isOver()) && (plan.remaining.length > 0 || (await hasOutdatedComponents(stack))))
     return pause === undefined ? outOfTime(deadline.outOfTime([], true)) : paused('its last changes', pause, rollout);
   const message = 'prox-ops roll: apply remaining changes';
   if (needsWholeUpdate(rollout)) {
-    refuseOtherProgram(options, 'its last changes', 'roll');
+    refuseOtherProgram(run, 'its last changes', 'roll');
     const deletes = plan.remaining.flatMap(({ node }) => node ?? []);
-    await applyUpdate(options, { message, signal, deletes }).catch((error: unknown) => {
+    await applyUpdate(run, { message, signal, deletes }).catch((error: unknown) => {
       // The plan has warned of that template.
       if (!(error instanceof UpdateError && hasLeftOnlyLeftovers(plan, error.message))) throw error;
     });
   }
-  await options.afterLastUpdate?.(options);
-  const failure = await updateComponents(options);
+  await caller.afterLastUpdate(rollout.digests);
+  const failure = await updateComponents(run);
   return failure === undefined ? undefined : stopped(signal.aborted ? ExitCode.interrupted : ExitCode.error, failure);
 }
 
 async function checkEffect(rollout: Rollout): Promise<Result | undefined> {
-  const { options, plan, nodes } = rollout;
-  const why = await whyNotDone(options, { ...plan, nodes }, (found) => (rollout.after = found));
+  const { run, plan, nodes } = rollout;
+  const why = await whyNotDone(run, { ...plan, nodes }, (found) => (rollout.after = found));
   return why === undefined ? undefined : stopped(ExitCode.error, why);
 }
 
 /** The health checks have passed, so this run has not taken them away. */
-async function nameUnready({ options: { log }, nodes, kubernetes }: Rollout): Promise<undefined> {
+async function nameUnready({ run: { log }, nodes, kubernetes }: Rollout): Promise<undefined> {
   const text = nodes.length > 0 ? await readUnreadyText(kubernetes).catch(() => undefined) : undefined;
   if (text !== undefined) log.notice('workloads', `${text}.`);
 }
@@ -175,7 +211,7 @@ async function nameUnready({ options: { log }, nodes, kubernetes }: Rollout): Pr
  */
 export function unlessIncomplete(
   result: Result,
-  { nodes, role, failedReleases = [] }: Pick<RollOptions, 'nodes' | 'role' | 'failedReleases'>,
+  { request: { nodes, role }, caller: { failedReleases } }: Pick<Attempt, 'request' | 'caller'>,
   config: StackConfig,
   changed: PlannedNode[],
 ): Result {

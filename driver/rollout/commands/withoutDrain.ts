@@ -15,15 +15,15 @@ import { namesOf, verbOf } from '../../show/planView';
 import { changesSettings, settingsAction } from '../../../config/planner/change';
 import { interruptedSettings, revertInterrupted } from '../methods/nodesInProgress';
 import { afterSettings } from '../common/outcome';
-import { stepOptions } from '../node/procedureRun';
+import { unpermittedStepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
 import { firstOfEachKind } from '../../../config/planner/order';
-import { prepareFor, templatesOf, withPreview } from '../common/prepare';
-import { contextOf, type NodeUpdateOptions } from '../common/update';
+import { prepareFor, templatesOf } from '../common/prepare';
+import { basisOf, CLUSTER_ONLY, type Confirmed, type Digests, type Run, type Session } from '../common/run';
 import type { Permissions } from '../../engine/pulumi/engine';
 import { permissionsOf } from '../../plan/permissions';
 import { usersLosses } from '../../engine/state/usersResources';
-import { confirmRun, type Confirmed } from './frame';
+import { confirmRun } from './frame';
 import { changeInOrder } from './loop';
 import type { InterruptedCreation } from '../../engine/vms/interruptedCreations';
 import { finishLateJoins } from '../common/lateJoins';
@@ -46,32 +46,32 @@ export class NeedsRollout extends Blocked {
  * @param interruptedVms VMs that are removed if this plan has no blocker. Another plan follows then.
  * @returns the changes of settings among the plan. @throws Blocked if one of its changes needs a rollout. */
 export async function planUp(
-  options: NodeUpdateOptions,
+  session: Session,
   config: StackConfig,
   interruptedVms: InterruptedCreation[] = [],
 ): Promise<{ plan: RollPlan; changes: PlannedNode[]; state: StackState }> {
-  const { stack, policyPacks } = options;
-  const context = { ...contextOf(options), ...(interruptedVms.length > 0 && { acceptUsedIds: true }) };
+  const { stack, policyPacks } = session;
+  const context = { runId: session.runId, ...(interruptedVms.length > 0 && { acceptUsedIds: true }) };
   const read = (): Promise<[RollPlan, RolloutContext]> => {
     const view = new StackView(stack);
     return Promise.all([planRoll(view, context, policyPacks), readRolloutContext(view)]);
   };
   const [previewed, cluster] = await read();
   const lease = leaseIn(cluster);
-  const interrupted = interruptedSettings(options, lease);
+  const interrupted = interruptedSettings(session, lease);
   if (lease?.inProgress.some(({ node, undo }) => interrupted.includes(node) && undo?.drained))
     throw new Blocked(`The change of ${interrupted.join(', ')} was interrupted. Next: ${proxOps('roll')}`);
-  if (interrupted.length > 0) await revertInterrupted(options, interrupted);
+  if (interrupted.length > 0) await revertInterrupted(session, interrupted, CLUSTER_ONLY);
   const [current, known] = interrupted.length > 0 ? await read() : [previewed, cluster];
   const { state, machines } = known;
   const plan = await readPlan(stack, current, { config, state, machines }, { approveMajor: true });
-  if (await finishLateJoins(options, state, plan.deletions ?? [])) return planUp(options, config, interruptedVms);
+  if (await finishLateJoins(session, state, plan.deletions ?? [])) return planUp(session, config, interruptedVms);
   refuse(plan.refused ?? []);
   const nodes = plan.nodes.flatMap(withoutReboot);
-  options.log.emit({ type: 'run.planned', nodes: namesOf(nodes) });
+  session.log.emit({ type: 'run.planned', nodes: namesOf(nodes) });
   refuseRollout(nodes, current);
   const { differences = [] } = await requirePreflight(
-    options,
+    session,
     { ...withoutBegun({ ...plan, nodes }), command: 'up' },
     known,
   );
@@ -111,19 +111,21 @@ function refuseRollout(nodes: PlannedNode[], previewed: RollPlan): void {
 const ORDER = ['broken', 'working', 'silent'] as const;
 
 /** @returns the permitted run, and its changes of settings in their order. @throws CommandError if the user declines. */
-export async function confirmUp<Run extends NodeUpdateOptions>(
-  run: Run,
+export async function confirmUp<Given extends Session>(
+  session: Given,
+  digests: Digests,
   config: StackConfig,
   { plan, changes }: Awaited<ReturnType<typeof planUp>>,
   confirm: () => Promise<boolean>,
-): Promise<{ confirmed: Confirmed<Run>; settings: PlannedNode[] }> {
-  const conditions = await fewAtOnce(changes, ({ name }) => conditionOfNode(run, name));
+): Promise<{ confirmed: Confirmed<Given>; settings: PlannedNode[] }> {
+  const conditions = await fewAtOnce(changes, ({ name }) => conditionOfNode(session, name));
   const ordered = ORDER.flatMap((wanted) => changes.filter((_, index) => conditions[index] === wanted));
   const settings = firstOfEachKind(ordered, config);
-  const confirmed = await confirmRun(run, {
+  const confirmed = await confirmRun(session, {
     command: 'up',
     changes: [...settings, ...addedIn(plan)],
     permissions: permissionsOfUp(plan),
+    basis: basisOf(digests, plan.changes ?? [], 'checked'),
     deletions: plan.deletions,
     usersLosses: usersLosses(plan.changes),
     confirm,
@@ -139,28 +141,21 @@ function addedIn({ nodes }: RollPlan): PlannedNode[] {
 
 /**
  * Gives running nodes their new settings, one after the other, without a drain.
- * @returns the nodes that were recorded without the engine. @throws CommandError at the first node that does not get them.
+ * The update of the whole stack must follow. @throws CommandError at the first node that does not get them.
  */
-export async function applyWithoutDrain(
-  confirmed: NodeUpdateOptions,
-  plan: RollPlan,
-  settings: PlannedNode[],
-): Promise<NodeUpdateOptions['awaitingUpdate']> {
-  if (settings.length === 0) return undefined;
-  // The update of the whole stack follows.
-  const options: NodeUpdateOptions = { ...withPreview(confirmed, plan), awaitingUpdate: new Map() };
-  await prepareFor(options, { ...templatesOf(plan), nodes: settings }, 'up');
-  const stop = await changeInOrder(options, {
+export async function applyWithoutDrain(run: Run, plan: RollPlan, settings: PlannedNode[]): Promise<void> {
+  if (settings.length === 0) return;
+  await prepareFor(run, { ...templatesOf(plan), nodes: settings }, 'up');
+  const stop = await changeInOrder(run, {
     again: 'up',
     changes: settings,
-    change: (batch, index) => changeBatch(options, batch, [index, settings.length + addedIn(plan).length]),
+    change: (batch, index) => changeBatch(run, batch, [index, settings.length + addedIn(plan).length]),
     advice: (batch, exitCode, index) => afterSettings(exitCode, named(namesOf(batch)), index, 'up'),
   });
   if (stop) throw new CommandError(stop.message ?? '', stop.exitCode);
-  return options.awaitingUpdate;
 }
 
-async function conditionOfNode(options: NodeUpdateOptions, name: string): Promise<(typeof ORDER)[number]> {
-  const { ctx, deps } = stepOptions(options, name);
-  return readMachineCondition(await openStep('apply', (await nodeInputs(options.stack, name)).inputs, ctx, deps));
+async function conditionOfNode(session: Session, name: string): Promise<(typeof ORDER)[number]> {
+  const { ctx, deps } = unpermittedStepOptions(session, name);
+  return readMachineCondition(await openStep('apply', (await nodeInputs(session.stack, name)).inputs, ctx, deps));
 }

@@ -18,8 +18,8 @@ const MARGIN = 1.25;
 export interface Limits {
   /** Empty: at any time. */
   windows: readonly MaintenanceWindow[];
-  /** Seconds from `began`. */
-  timeLimit: number | undefined;
+  /** Seconds from `began`, which may be infinite. */
+  timeLimit: number;
   began: number;
 }
 
@@ -41,7 +41,7 @@ export class Deadline {
     private readonly estimates: Pick<PreflightReport, 'expected' | 'replicas'>,
     private readonly clock: { now(): number },
   ) {
-    this.limitEnd = limits.began + (limits.timeLimit ?? Infinity) * 1000;
+    this.limitEnd = limits.began + limits.timeLimit * 1000;
   }
 
   /** Measures a change, for the estimate of the next ones. */
@@ -71,7 +71,7 @@ export class Deadline {
   outOfTime(left: PlannedNode[], hasProgressed: boolean): OutOfTime {
     const [node] = left;
     const needed = node ? this.needed(node) : 0;
-    const { windows, timeLimit = Infinity } = this.limits;
+    const { windows, timeLimit } = this.limits;
     const windowEnd = this.windowEnd();
     const isLimit = this.limitEnd < windowEnd;
     const openings = openingsFrom(windows, windowEnd);

@@ -7,7 +7,7 @@ import { planCluster } from '../../../config/plan';
 import { isProvider, isTouched, isUsersChange, type ResourceChange } from '../../engine/pulumi/changes';
 import { CONFIGURATION_TYPE, CREDENTIALS, readState } from '../../engine/state/state';
 import { stackConfig } from '../../stack/stackFile';
-import type { NodeUpdateOptions } from './update';
+import type { Digests, Progress, Session } from './run';
 import { recordProviderInputs } from '../../engine/repairs/repairs';
 import { messageOf } from '../../run/exit';
 import { OWN_FOLDER } from '../../../config/run/ownFolder';
@@ -17,32 +17,35 @@ import { OWN_FOLDER } from '../../../config/run/ownFolder';
  * preview does not prove that the update can be skipped. The same program must also have written the current state.
  */
 
-type Run = Pick<NodeUpdateOptions, 'stack' | 'planDigest' | 'programDigest' | 'policyPacks'>;
+/** What an update reads, besides the state. */
+type Sources = Pick<Session, 'stack' | 'policyPacks'> & Digests;
 
 /** Call it after a successful update of the whole stack, or after a rollout that has left no change. */
-export async function noteFullUpdate(run: Run): Promise<void> {
+export async function noteFullUpdate(sources: Sources): Promise<void> {
   try {
-    replaceFile(noteFile(run), `${await updateDigest(run)}\n${await digestOfProgram(run)}`, { mode: 0o600 });
+    replaceFile(noteFile(sources), `${await updateDigest(sources)}\n${await digestOfProgram(sources)}`, {
+      mode: 0o600,
+    });
   } catch {
     // Without the note, the next `up` only takes longer.
   }
 }
 
 /** Whether an update of the whole stack would leave the state as it is. @param changes all resources of its preview. */
-export async function isStackUpToDate(run: Run, changes: ResourceChange[] = []): Promise<boolean> {
+export async function isStackUpToDate(sources: Sources, changes: ResourceChange[] = []): Promise<boolean> {
   if (!changes.some(({ outputs }) => outputs) || !changes.every(staysTheSame)) return false;
-  return (await readNote(run)).includes(await updateDigest(run));
+  return (await readNote(sources)).includes(await updateDigest(sources));
 }
 
 /**
  * Finishes a run without its last update, if that would change nothing.
  * @param recorded the nodes that the run has recorded without the engine. @returns false if the update must run.
  */
-export type SkipUpdate = (recorded: NodeUpdateOptions['awaitingUpdate']) => Promise<boolean>;
+export type SkipUpdate = (recorded: Progress['awaitingUpdate']) => Promise<boolean>;
 
 /** Call it before the first change of a run. @param changes all resources of its preview. */
 export async function prepareSkip(
-  run: Run & Pick<NodeUpdateOptions, 'log' | 'signal'>,
+  sources: Sources & Pick<Session, 'log' | 'signal'>,
   changes: ResourceChange[] = [],
 ): Promise<SkipUpdate> {
   const provider = changes.find(getsOtherSettings);
@@ -51,15 +54,15 @@ export async function prepareSkip(
     changes.some(({ outputs }) => outputs) &&
     others.length > 0 &&
     others.every(isNewConfiguration) &&
-    (await readNote(run)).includes(await digestOfProgram(run));
+    (await readNote(sources)).includes(await digestOfProgram(sources));
   return async (recorded) => {
-    if (!maySkip || !others.every(({ node = '' }) => recorded?.get(node)?.isComplete === true)) return false;
+    if (!maySkip || !others.every(({ node = '' }) => recorded.get(node)?.isComplete === true)) return false;
     try {
-      const options = { report: run.log.reconciled, signal: run.signal };
-      if (provider) await recordProviderInputs(run.stack, provider.urn, editedInputs(provider), options);
+      const options = { report: sources.log.reconciled, signal: sources.signal };
+      if (provider) await recordProviderInputs(sources.stack, provider.urn, editedInputs(provider), options);
       return true;
     } catch (error) {
-      run.log.progress(`Pulumi has to record the settings, which takes longer: ${messageOf(error)}`);
+      sources.log.progress(`Pulumi has to record the settings, which takes longer: ${messageOf(error)}`);
       return false;
     }
   };
@@ -110,23 +113,23 @@ function staysTheSame(change: ResourceChange): boolean {
 }
 
 /** Changes with the program, the stack's files, the policies and the state. */
-export async function updateDigest({ stack, planDigest, policyPacks }: Run): Promise<string> {
+export async function updateDigest({ stack, planDigest, policyPacks }: Sources): Promise<string> {
   const resources = (await readState(stack)).resources();
   return createHash('sha256').update(JSON.stringify({ planDigest, policyPacks, resources })).digest('hex');
 }
 
 /** The same without the stack's files, except for the inputs that they make the engine ignore. */
-async function digestOfProgram(run: Run): Promise<string> {
-  const ignored = planCluster(await stackConfig(run.stack)).nodes.flatMap(({ name, keeps }) =>
+async function digestOfProgram(sources: Sources): Promise<string> {
+  const ignored = planCluster(await stackConfig(sources.stack)).nodes.flatMap(({ name, keeps }) =>
     keeps ? [name, keeps] : [],
   );
-  return updateDigest({ ...run, planDigest: JSON.stringify([run.programDigest ?? run.planDigest, ignored]) });
+  return updateDigest({ ...sources, planDigest: JSON.stringify([sources.programDigest, ignored]) });
 }
 
-async function readNote(run: Run): Promise<string[]> {
-  return (await readFile(noteFile(run), 'utf8').catch(() => '')).split('\n');
+async function readNote(sources: Sources): Promise<string[]> {
+  return (await readFile(noteFile(sources), 'utf8').catch(() => '')).split('\n');
 }
 
-function noteFile({ stack }: Run): string {
+function noteFile({ stack }: Sources): string {
   return join(stack.workspace.workDir, OWN_FOLDER, `last-update-${stack.name}`);
 }

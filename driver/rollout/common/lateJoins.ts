@@ -4,11 +4,11 @@ import { clusterPorts } from '../../engine/access/ports';
 import type { StackState } from '../../engine/state/state';
 import type { Deletion } from '../../engine/vms/doomed';
 import { lateNodes } from '../../plan/deletions';
-import type { NodeUpdateOptions } from './update';
+import type { Session } from './run';
 
 /** Finishes the join of the nodes that a plan would delete as half built. @returns whether that plan is outdated now. */
 export async function finishLateJoins(
-  { stack, log, signal }: NodeUpdateOptions,
+  { stack, log, signal }: Session,
   state: StackState,
   deletions: Deletion[],
 ): Promise<boolean> {

@@ -8,11 +8,11 @@ import { Blocked } from '../../run/exit';
  */
 export async function previewForNodes(
   names: readonly string[],
-  policyPacks: string[] | undefined,
+  policyPacks: string[],
   preview: (policyPacks: string[]) => Promise<RollPlan>,
 ): Promise<RollPlan> {
   try {
-    return await preview(policyPacks ?? []);
+    return await preview(policyPacks);
   } catch (error) {
     const violations = error instanceof Blocked ? error.findings.filter(({ code }) => code === 'policy-violation') : [];
     if (violations.length === 0 || violations.some(({ node }) => node !== undefined && names.includes(node)))

@@ -12,7 +12,8 @@ import { isOnlyDeleted, type PlannedNode, type RollPlan } from '../../plan/rollP
 import type { ResourceChange } from '../../engine/pulumi/changes';
 import { recordVms } from '../../engine/repairs/repairs';
 import { GUARD_TYPE, guardOf, IMAGE_TYPE, SCHEMATIC_TYPE, VM_TYPE, readState } from '../../engine/state/state';
-import { applyUpdate, type NodeUpdateOptions } from './update';
+import type { Run, Session } from './run';
+import { applyUpdate } from './update';
 import { proxmoxOf } from '../../engine/access/clients';
 import { recordDiskCopies } from '../../engine/repairs/diskCopies';
 import { CommandError, messageOf } from '../../run/exit';
@@ -21,30 +22,22 @@ import { nodeOfResource } from '../../run/urn';
 /** Milliseconds between two lines about an update of the templates, which prints nothing itself. */
 const SIGN_OF_LIFE = 120_000;
 
-/** Adds the URNs of the plan's preview to the options for the updates of its run. */
-export function withPreview<T extends NodeUpdateOptions>(options: T, { changes }: Pick<RollPlan, 'changes'>): T {
-  if (!changes) return options;
-  const urnsOf = (some: ResourceChange[]): string[] => some.map(({ urn }) => urn);
-  const created = changes.filter(({ ops }) => ops.includes('create'));
-  return { ...options, deleted: urnsOf(changes.filter(isOnlyDeleted)), created: urnsOf(created) };
-}
-
 /** Creates what the updates of single nodes depend on. Call it before the first of them. @throws CommandError. */
 export async function prepareFor(
-  options: NodeUpdateOptions,
+  run: Run,
   { prepare, nodes }: Pick<RollPlan, 'prepare' | 'nodes'>,
   command: string,
 ): Promise<void> {
-  const { stack, log, signal } = options;
+  const { stack, log, signal } = run;
   if (prepare.length > 0) {
     const started = Date.now();
     log.emit({ type: 'prepare.started', resources: prepare.length });
-    await detachLinkedClones(options, prepare);
+    await detachLinkedClones(run, prepare);
     // In one update, the engine would delete a template only after it has created the one that needs its id.
     for (const part of partition(prepare, isOnlyDeleted).filter(({ length }) => length > 0)) {
       const targets = part.map(({ urn }) => urn);
       const update = { targets, run: { onlyNodes: [] }, message: `prox-ops ${command}: prepare`, signal };
-      await withSignsOfLife(options, applyUpdate(options, update));
+      await withSignsOfLife(run, applyUpdate(run, update));
     }
     log.emit({ type: 'prepare.finished', ms: Date.now() - started });
   }
@@ -53,7 +46,7 @@ export async function prepareFor(
   if (vms.size > 0) await recordVms(stack, vms, { report: log.reconciled, signal });
 }
 
-async function withSignsOfLife({ stack, log }: NodeUpdateOptions, update: Promise<void>): Promise<void> {
+async function withSignsOfLife({ stack, log }: Session, update: Promise<void>): Promise<void> {
   const { clock } = clusterPorts(stack);
   const ended = new AbortController();
   const report = async (): Promise<void> => {
@@ -101,9 +94,9 @@ export function templateIdsIn(prepare: ResourceChange[]): number[] {
 }
 
 /** Removes the templates whose creation was interrupted. @param prepare only those that it creates again. @throws Blocked. */
-export async function removeBegunTemplates(options: NodeUpdateOptions, prepare?: ResourceChange[]): Promise<void> {
+export async function removeBegunTemplates(run: Run, prepare?: ResourceChange[]): Promise<void> {
   const neededTemplates = prepare && templateIdsIn(prepare);
-  if (neededTemplates?.length !== 0) await reconcile({ ...options, neededTemplates });
+  if (neededTemplates?.length !== 0) await reconcile({ ...run, neededTemplates });
 }
 
 /**
@@ -112,7 +105,7 @@ export async function removeBegunTemplates(options: NodeUpdateOptions, prepare?:
  * otherwise upgrade one more.
  */
 export async function mayPrecedeTemplates(
-  { stack }: NodeUpdateOptions,
+  { stack }: Session,
   prepare: ResourceChange[],
   next: PlannedNode,
 ): Promise<boolean> {
@@ -136,7 +129,7 @@ interface VmInputs {
  * clone, and the VM's next update comes too late. So the VM gets its disk before `prepare` replaces that template.
  * @throws CommandError.
  */
-async function detachLinkedClones({ stack, log }: NodeUpdateOptions, prepare: RollPlan['prepare']): Promise<void> {
+async function detachLinkedClones({ stack, log }: Session, prepare: RollPlan['prepare']): Promise<void> {
   const templateIds = prepare
     .filter((change) => change.type === VM_TYPE && (change.ops.includes('replace') || isOnlyDeleted(change)))
     .map(({ before }) => before?.vmId);

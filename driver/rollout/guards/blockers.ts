@@ -9,7 +9,8 @@ import { tokenFindings } from '../../plan/rules/token';
 import { waitingFor } from '../../run/activity';
 import { Blocked } from '../../run/exit';
 import { preflightEvent, bySeverity } from '../../run/publishedFindings';
-import type { NodeUpdateOptions } from '../common/update';
+import type { Stack } from '@pulumi/pulumi/automation';
+import type { Session } from '../common/run';
 import { refusalText } from '../../show/findings';
 import type { StackView } from '../../engine/view';
 
@@ -21,7 +22,7 @@ const PREFLIGHT = 'Running the preflight';
  * held stack lock does not block: the roll waits for it, and names its holder when it gives up.
  */
 export async function findBlockers(
-  { log, stack }: NodeUpdateOptions,
+  { log, stack }: Session,
   plan: PreflightPlan,
   context: RolloutContext,
 ): Promise<{ blocked?: string; report: PreflightReport }> {
@@ -36,7 +37,7 @@ export async function findBlockers(
 
 /** The same for a command that shows no plan. It logs only if there is a finding. @throws Blocked. */
 export async function requirePreflight(
-  { log, stack }: NodeUpdateOptions,
+  { log, stack }: Session,
   plan: PreflightPlan,
   context: RolloutContext,
 ): Promise<PreflightReport> {
@@ -50,10 +51,7 @@ export async function requirePreflight(
 }
 
 /** Asks the rules that need no plan. @throws Blocked with the blockers of the first one that has any. */
-export async function refuseBeforePreview(
-  command: BuildCommand,
-  view: StackView<NodeUpdateOptions['stack']>,
-): Promise<void> {
+export async function refuseBeforePreview(command: BuildCommand, view: StackView<Stack>): Promise<void> {
   for (const { beforePreview } of RULES) {
     if (!beforePreview?.commands.includes(command)) continue;
     refuse(bySeverity(await beforePreview.find(view)).blockers);

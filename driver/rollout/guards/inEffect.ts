@@ -11,7 +11,7 @@ import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
 import { waitingFor } from '../../run/activity';
 import { messageOf } from '../../run/exit';
 import type { Result } from '../common/outcome';
-import type { NodeUpdateOptions } from '../common/update';
+import type { Session } from '../common/run';
 import { StackView } from '../../engine/view';
 
 /**
@@ -19,7 +19,7 @@ import { StackView } from '../../engine/view';
  * only named: it has passed its health checks. @returns why the run is not done; undefined if no planned change is missing.
  */
 export async function whyNotDone(
-  { stack, log }: Pick<NodeUpdateOptions, 'stack' | 'log'>,
+  { stack, log }: Pick<Session, 'stack' | 'log'>,
   plan: RollPlan,
   onCompared: (found: Comparison) => void = () => undefined,
 ): Promise<string | undefined> {

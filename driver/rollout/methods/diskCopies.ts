@@ -11,7 +11,7 @@ import { VM_TYPE } from '../../engine/state/state';
 import type { PlannedNode } from '../../plan/rollPlan';
 import { messageOf } from '../../run/exit';
 import { bestEffort } from '../common/bestEffort';
-import type { NodeUpdateOptions } from '../common/update';
+import { type Run, type Session, withBatch } from '../common/run';
 import { proxmoxOf } from '../../engine/access/clients';
 import { StackView } from '../../engine/view';
 import { placeOf } from '../../../config/nodes/placement';
@@ -22,26 +22,22 @@ import { siteIn, type RolloutContext } from '../../plan/rolloutContext';
  * Copies the templates of a batch while its nodes still serve, and cleans up after `change`. A node without such a copy
  * gets a full clone while it is away.
  */
-export async function withDiskCopies<T>(
-  options: NodeUpdateOptions,
-  nodes: PlannedNode[],
-  change: (options: NodeUpdateOptions) => Promise<T>,
-): Promise<T> {
-  const { stack, log, copyable = [] } = options;
+export async function withDiskCopies<T>(run: Run, nodes: PlannedNode[], change: (run: Run) => Promise<T>): Promise<T> {
+  const { stack, log, clones } = run;
   const candidates = nodes.filter(
-    ({ name, action, isVmGone }) => action === 'replace' && !isVmGone && copyable.includes(name),
+    ({ name, action, isVmGone }) => action === 'replace' && !isVmGone && clones.copyable.includes(name),
   );
   const view = new StackView(stack);
   const begun: string[] = [];
   const copied: string[] = [];
   for (const { name } of candidates)
     try {
-      if (!options.signal.aborted && (await copyFor(options, view, name, () => begun.push(name)))) copied.push(name);
+      if (!run.signal.aborted && (await copyFor(run, view, name, () => begun.push(name)))) copied.push(name);
     } catch (error) {
       log.progress(`its next system disk is copied after the drain. ${ended(messageOf(error))}`, name);
     }
   try {
-    return await change({ ...options, copied });
+    return await change(withBatch(run, { copied }));
   } finally {
     const record = (): Promise<void> => recordDiskCopies(stack, { report: log.reconciled });
     if (begun.length > 0) await bestEffort(log, 'Proxmox', record, 'The next run deletes the VM with the copied disk.');
@@ -49,7 +45,7 @@ export async function withDiskCopies<T>(
 }
 
 async function copyFor(
-  { stack, log, signal }: NodeUpdateOptions,
+  { stack, log, signal }: Session,
   view: StackView,
   name: string,
   begin: () => void,

@@ -24,12 +24,13 @@ import { stepOptions } from '../node/procedureRun';
 import { withKeptKubernetes, keptKubernetes } from './keptKubernetes';
 import { withRollback } from './rollback';
 import { runningNode, type RunningNode } from '../node/runningNode';
-import { applyUpdate, type NodeUpdateOptions } from '../common/update';
+import type { Run } from '../common/run';
+import { applyUpdate } from '../common/update';
 import { talosRollback } from './wayBack';
 import { withRecord, type ChangeToRecord } from './recordInState';
 
-export async function talosUpgrade(options: NodeUpdateOptions, node: PlannedNode): Promise<ChangeMethod> {
-  const { stack } = options;
+export async function talosUpgrade(run: Run, node: PlannedNode): Promise<ChangeMethod> {
+  const { stack } = run;
   const { name, keepsRelease } = node;
   const running = await runningNode(stack, name);
   const { config, state, planned, inputs } = running;
@@ -43,13 +44,13 @@ export async function talosUpgrade(options: NodeUpdateOptions, node: PlannedNode
   const render = (): Promise<string> => configurationsOf(stack, config, state)(name, { ...release, ...kept });
   const next = readsNewForm(inputs.release.talos) || !readsNewForm(release.talos) ? '' : await render();
   const configuration = forOlderTalos(next) === next ? undefined : next;
-  const upgrade = new Upgrade({ ...inputs, release }, stepOptions(options, name), image, configuration);
+  const upgrade = new Upgrade({ ...inputs, release }, stepOptions(run, name), image, configuration);
   const recorded: ChangeToRecord = {
     what: `Talos ${node.to}`,
     again: proxOps(`roll --strategy in-place --nodes ${name}`),
     inRun: keepsRelease ? withKeptKubernetes(release, kept) : { isUpgraded: true },
   };
-  const method = withRecord(upgrade, options, { planned, node, recorded }, async () => {
+  const method = withRecord(upgrade, run, { planned, node, recorded }, async () => {
     const applied = appliedConfiguration(state, name);
     if (applied === undefined || configuration !== undefined) return undefined;
     // Its configuration must name the new installer. Anything more must reach one node first.
@@ -63,36 +64,36 @@ export async function talosUpgrade(options: NodeUpdateOptions, node: PlannedNode
     );
     return { release, configuration: wanted };
   });
-  return withRollback(method, options, node, (run, back) =>
-    talosRollback(run, { ...running, joined: back.release }, release, back.withoutApi),
+  return withRollback(method, run, node, (alone, back) =>
+    talosRollback(alone, { ...running, joined: back.release }, release, back.withoutApi),
   );
 }
 
 /** The state gets the new release only after the kubelet's part. Until then, the next roll resumes the update. */
-export async function kubernetesUpdate(options: NodeUpdateOptions, node: PlannedNode): Promise<ChangeMethod> {
+export async function kubernetesUpdate(run: Run, node: PlannedNode): Promise<ChangeMethod> {
   const { name, part, kubernetes } = node;
-  options.log.progress(whyOf(node).join('; '), name);
-  const running = await runningNode(options.stack, name);
-  const method = kubernetesPart(options, node, running);
+  run.log.progress(whyOf(node).join('; '), name);
+  const running = await runningNode(run.stack, name);
+  const method = kubernetesPart(run, node, running);
   const { planned } = running;
   const what = `Kubernetes ${planned.release.kubernetes}`;
   const recorded = { what, again: proxOps(`roll --nodes ${name}`), inRun: { isUpgraded: true } };
   // The state has its new configuration by then.
   if (part === 'kubelet')
-    withRecord(method, options, { planned, node, recorded }, async (view) => {
+    withRecord(method, run, { planned, node, recorded }, async (view) => {
       const schematic = schematicFor(planned, await view.state());
       return schematic === undefined ? undefined : { release: { ...planned.release, schematic } };
     });
-  return withRollback(method, options, node, (run, back) =>
+  return withRollback(method, run, node, (alone, back) =>
     (back.withoutApi && part === 'control plane') || (kubernetes && stepOf(kubernetes) === 'patch')
-      ? kubernetesPart(run, node, running, back)
+      ? kubernetesPart(alone, node, running, back)
       : 'Kubernetes does not support a downgrade to an older minor release in place.',
   );
 }
 
 /** @param back for a rollback: the slot to which the node returns. `withoutApi`: see `isWithoutApi`. */
 function kubernetesPart(
-  options: NodeUpdateOptions,
+  run: Run,
   { name, urns, part = 'kubelet' }: PlannedNode,
   { planned, inputs }: RunningNode,
   back?: { slot: Slot; release: Release; withoutApi: boolean },
@@ -103,7 +104,7 @@ function kubernetesPart(
     ...(back && { slot: back.slot }),
   };
   const apply = (): Promise<void> =>
-    applyUpdate(options, {
+    applyUpdate(run, {
       targets: urns.filter((urn) => splitUrn(urn).type === CONFIGURATION_TYPE),
       run: { onlyNodes: [name], nodes: { [name]: inRun } },
       message: `prox-ops roll: Kubernetes of ${name}, ${part}`,
@@ -111,5 +112,5 @@ function kubernetesPart(
       isBetweenChanges: true,
     });
   const next = { ...inputs, release: { ...inputs.release, kubernetes } };
-  return new KubernetesUpdate(next, stepOptions(options, name), { part, apply }, back);
+  return new KubernetesUpdate(next, stepOptions(run, name), { part, apply }, back);
 }

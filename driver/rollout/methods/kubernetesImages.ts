@@ -8,7 +8,7 @@ import { configurationsOf } from '../../plan/machines/render';
 import type { PlannedNode } from '../../plan/rollPlan';
 import { CommandError, messageOf } from '../../run/exit';
 import { tryReadLease } from '../common/lease';
-import type { NodeUpdateOptions } from '../common/update';
+import type { Session } from '../common/run';
 import { StackView } from '../../engine/view';
 import { namesInProgress } from '../common/namesInProgress';
 
@@ -16,10 +16,7 @@ import { namesInProgress } from '../common/namesInProgress';
  * Talos stops the old kubelet or API server before it pulls the new one. So every node that gets another Kubernetes in
  * place pulls its images before the first one is changed. @throws CommandError if one cannot.
  */
-export async function pullKubernetesImages(
-  { stack, log, signal }: NodeUpdateOptions,
-  nodes: PlannedNode[],
-): Promise<void> {
+export async function pullKubernetesImages({ stack, log, signal }: Session, nodes: PlannedNode[]): Promise<void> {
   const updated = nodes.filter(({ action, part }) => action === 'kubernetes' && part === 'kubelet');
   if (updated.length === 0) return;
   const view = new StackView(stack);

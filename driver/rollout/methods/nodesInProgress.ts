@@ -19,7 +19,7 @@ import { Restorable, removedNode } from './restorable';
 import { exitCodeOf, type Result } from '../common/outcome';
 import { isBeingReplaced, nodeStage, type NodeStage, type Stage } from '../node/stage';
 import { runningNode } from '../node/runningNode';
-import { type NodeUpdateOptions, withPermissions } from '../common/update';
+import { type Basis, type Run, type Session, startRun, withBatch } from '../common/run';
 import { toRestore } from '../../plan/permissions';
 import { lacksVm, withoutSystemDisk } from '@prox-ops/operations/diagnosis/facts';
 import type { ReadableStack } from '../../engine/state/directRead';
@@ -28,8 +28,8 @@ import type { ReadableStack } from '../../engine/state/directRead';
  * Restores every node that is out of service, or only `node`. Call `reconcile` first.
  * @throws CommandError when a node cannot be restored, after all others were.
  */
-export async function abortRollout(options: NodeUpdateOptions, node?: string): Promise<void> {
-  const { stack, log } = options;
+export async function abortRollout(session: Session, node?: string): Promise<void> {
+  const { stack, log } = session;
   if (node !== undefined) await removedNode(stack, node);
   const state = await readState(stack);
   const halfReplaced = state.halfReplacedNodes();
@@ -38,13 +38,13 @@ export async function abortRollout(options: NodeUpdateOptions, node?: string): P
   const lease = await (mayLackApi ? tryReadLease : readLease)(stack);
   const names = node === undefined ? namesInProgress(lease, halfReplaced) : [node];
   if (names.length === 0) log.progress('nothing to abort: no node is out of service');
-  const run = withPermissions(options, toRestore(names));
+  const run = startRun(session, toRestore(names));
   const methods = names.map((name) => new Restorable(inBatchOf(lease, name, run), name));
-  const { ending, problems } = await recover(options, methods, 'abort');
+  const { ending, problems } = await recover(session, methods, 'abort');
   const result: Result = { outcome: 'done', exitCode: ExitCode.ok, message: 'aborted' };
   // Flux is resumed also if a node stays out of service, as after a rollout.
-  await cleanUpAfterCrash(options, await stackConfig(stack), ending === 'unfinished' ? undefined : result);
-  if (ending === 'unfinished') throw await unfinished(options, problems);
+  await cleanUpAfterCrash(session, await stackConfig(stack), ending === 'unfinished' ? undefined : result);
+  if (ending === 'unfinished') throw await unfinished(session, problems);
 }
 
 /** What this lease has out of service, and what the state has half replaced now. */
@@ -58,7 +58,7 @@ export async function readNamesInProgress(stack: ReadableStack, lease: RolloutLe
  * @returns them in the order in which they continue. @throws CommandError when none can.
  */
 export async function resumeNodesInProgress(
-  run: NodeUpdateOptions,
+  run: Run,
   pending: PlannedNode[],
   nodes: PlannedNode[],
   hasToWait: (change: PlannedNode) => boolean = () => false,
@@ -79,7 +79,7 @@ export async function resumeNodesInProgress(
 
 /** Returns a node to service first, unless the run continues its change or must finish it. @returns the changes that must come first. */
 async function resumeNode(
-  run: NodeUpdateOptions,
+  run: Run,
   found: NodeStage,
   nodes: PlannedNode[],
   hasToWait: (change: PlannedNode) => boolean,
@@ -123,7 +123,7 @@ type ResumePlan = 'continue' | 'correct configuration' | 'other change' | 'start
 
 /** Also starts a VM that the node keeps. @param change that of the node in this run. @param first that of any node. */
 async function planResume(
-  run: NodeUpdateOptions,
+  run: Run,
   method: Restorable,
   found: NodeStage,
   change: PlannedNode | undefined,
@@ -179,20 +179,20 @@ export function unfinishedOfBatch(context: RolloutContext): string[] {
 }
 
 /** Nodes whose change of settings an earlier run has left unfinished. */
-export function interruptedSettings(options: Asker, lease: RolloutLease | undefined): string[] {
-  return isOtherRunActive(options, lease) ? [] : (lease?.inProgress ?? []).filter(undoOf).map(({ node }) => node);
+export function interruptedSettings(asker: Asker, lease: RolloutLease | undefined): string[] {
+  return isOtherRunActive(asker, lease) ? [] : (lease?.inProgress ?? []).filter(undoOf).map(({ node }) => node);
 }
 
 /**
  * What worked before such a change is no longer known, so no health gate could judge it. It is reverted, and then begun
  * again. @throws CommandError if a node stays in progress.
  */
-export async function revertInterrupted(options: NodeUpdateOptions, names: string[]): Promise<void> {
-  options.log.reconciled(`a change of the settings of ${names.join(', ')} was interrupted: reverting it first`);
-  options.log.noteChange();
-  const methods = names.map((name) => new Restorable(withPermissions(options, toRestore([name])), name));
-  const { ending, problems } = await recover(options, methods, 'resume');
-  if (ending === 'unfinished') throw await unfinished(options, [...problems, noOther()]);
+export async function revertInterrupted(session: Session, names: string[], basis: Basis): Promise<void> {
+  session.log.reconciled(`a change of the settings of ${names.join(', ')} was interrupted: reverting it first`);
+  session.log.noteChange();
+  const methods = names.map((name) => new Restorable(startRun(session, toRestore([name]), basis), name));
+  const { ending, problems } = await recover(session, methods, 'resume');
+  if (ending === 'unfinished') throw await unfinished(session, [...problems, noOther()]);
 }
 
 function noOther(): string {
@@ -200,21 +200,17 @@ function noOther(): string {
 }
 
 /** All of its nodes return before one of them can leave again. @returns those that have their new VM. */
-async function resumeBatch(
-  options: NodeUpdateOptions,
-  lease: RolloutLease | undefined,
-  pending: PlannedNode[],
-): Promise<string[]> {
+async function resumeBatch(run: Run, lease: RolloutLease | undefined, pending: PlannedNode[]): Promise<string[]> {
   const names = namesInProgress(lease);
-  if (isOtherRunActive(options, lease))
+  if (isOtherRunActive(run, lease))
     throw new CommandError(`${lease?.holder} is replacing these nodes now: ${names.join(', ')}`, exitCodeOf('locked'));
-  options.log.reconciled(`an interrupted run left ${names.join(', ')} out of service: returning them to service`);
+  run.log.reconciled(`an interrupted run left ${names.join(', ')} out of service: returning them to service`);
   const methods = names.flatMap((name) => {
     const node = pending.find((one) => one.name === name);
-    const run = inBatchOf(lease, name, options);
-    return node ? replacementMethods(run, [node]) : new Restorable(run, name);
+    const member = inBatchOf(lease, name, run);
+    return node ? replacementMethods(member, [node]) : new Restorable(member, name);
   });
-  const { ending, problems, changed } = await recover(options, methods, 'resume');
+  const { ending, problems, changed } = await recover(run, methods, 'resume');
   if (problems.length === 0) return changed;
   const text =
     ending === 'unfinished' ? [...problems, noOther()].join('\n') : `Not all of ${named(names)} were replaced.`;
@@ -222,7 +218,7 @@ async function resumeBatch(
 }
 
 async function recover(
-  { log }: NodeUpdateOptions,
+  { log }: Session,
   methods: ChangeMethod[],
   cause: 'resume' | 'abort',
 ): Promise<{ ending: Ending; problems: string[]; changed: string[] }> {
@@ -240,12 +236,12 @@ async function recover(
   return { ending, problems, changed };
 }
 
-function inBatchOf(lease: RolloutLease | undefined, name: string, options: NodeUpdateOptions): NodeUpdateOptions {
-  return lease?.batch && namesInProgress(lease).includes(name) ? { ...options, batch: lease.batch } : options;
+function inBatchOf(lease: RolloutLease | undefined, name: string, run: Run): Run {
+  return lease?.batch && namesInProgress(lease).includes(name) ? withBatch(run, { together: lease.batch }) : run;
 }
 
-async function unfinished(run: NodeUpdateOptions, lines: string[]): Promise<CommandError> {
-  const isLocked = isOtherRunActive(run, await tryReadLease(run.stack));
+async function unfinished(session: Session, lines: string[]): Promise<CommandError> {
+  const isLocked = isOtherRunActive(session, await tryReadLease(session.stack));
   return new CommandError(lines.join('\n'), exitCodeOf(isLocked ? 'locked' : 'unfinished'));
 }
 

@@ -9,7 +9,8 @@ import { recordUpgrade } from '../../engine/repairs/repairs';
 import { schematicFor } from '../../engine/state/schematics';
 import { type PlannedNode, ranBefore } from '../../plan/rollPlan';
 import { CommandError, messageOf } from '../../run/exit';
-import { applyUpdate, policyPacksFor, type NodeUpdateOptions } from '../common/update';
+import type { Run } from '../common/run';
+import { applyUpdate, policyPacksFor } from '../common/update';
 import { keepNotes, describeVm, newDescription } from './vmNotes';
 import { StackView } from '../../engine/view';
 import { type ChangedMachine, recordMachine } from '../../engine/repairs/changedMachine';
@@ -26,22 +27,22 @@ export interface ChangeToRecord {
 
 /** Makes the state describe the machine as it is now. Otherwise the next update would replace its VM. */
 export async function recordInState(
-  options: NodeUpdateOptions,
+  run: Run,
   planned: NodePlan,
   node: PlannedNode,
   { what, again, inRun, isChange }: ChangeToRecord,
 ): Promise<void> {
   const { name, urns, keepsRelease, newTemplate } = node;
-  const report = (message: string): void => options.log.progress(message, name);
-  const policyPacks = policyPacksFor(options, [node]);
-  const view = new StackView(options.stack);
+  const report = (message: string): void => run.log.progress(message, name);
+  const policyPacks = policyPacksFor(run, [node]);
+  const view = new StackView(run.stack);
   try {
     report(`runs ${what}: recording that in the state`);
-    if (newTemplate && !keepsRelease) await recordUpgrade(options.stack, name, planned.templateVmId, { report });
+    if (newTemplate && !keepsRelease) await recordUpgrade(run.stack, name, planned.templateVmId, { report });
     const schematic = schematicFor(planned, await view.state());
     const release = inRun.inPlace?.release ?? (schematic === undefined ? undefined : { ...planned.release, schematic });
-    if (release) await keepNotes(options, view, planned, release);
-    await applyUpdate(options, {
+    if (release) await keepNotes(run, view, planned, release);
+    await applyUpdate(run, {
       targets: urns,
       run: { onlyNodes: [name], nodes: { [name]: { ...ranBefore(node), ...inRun } } },
       message: `prox-ops: ${name} runs ${what}`,
@@ -49,7 +50,7 @@ export async function recordInState(
       policyPacks,
       isBetweenChanges: keepsRelease,
     });
-    options.awaitingUpdate?.delete(name);
+    run.progress.awaitingUpdate.delete(name);
   } catch (error) {
     if (isChange) throw error;
     const next = `${name} runs ${what} and is in service, but the state does not have that yet. Fix the error, then run ${again}`;
@@ -73,11 +74,11 @@ type MachineAfterChange = Pick<ChangedMachine, 'configuration'> & { release: Rel
  */
 export function withRecord(
   method: InPlace,
-  options: NodeUpdateOptions,
+  run: Run,
   { planned, node, recorded: change }: { planned: NodePlan; node: PlannedNode; recorded: ChangeToRecord },
   readMachine: (view: StackView) => Promise<MachineAfterChange | undefined>,
 ): ChangeMethod {
-  const { stack, log, awaitingUpdate } = options;
+  const { stack, log, progress } = run;
   const report = (message: string): void => log.progress(message, node.name);
   let isStateEdited = false;
   const editState = async (requireLease: () => Promise<unknown>): Promise<void> => {
@@ -88,36 +89,36 @@ export function withRecord(
     const templateVmId = node.newTemplate && !node.keepsRelease ? planned.templateVmId : undefined;
     const beforeEdit = async (): Promise<void> => {
       await requireLease();
-      if (description !== undefined) await describeVm(options, planned, description);
+      if (description !== undefined) await describeVm(run, planned, description);
     };
     const changed = { ...machine, ...ranBefore(node), description, templateVmId };
     await recordMachine(stack, node.name, changed, { report, first: beforeEdit });
-    awaitingUpdate?.set(node.name, { node, inRun: change.inRun, isComplete: machine.isComplete === true });
+    progress.awaitingUpdate.set(node.name, { node, inRun: change.inRun, isComplete: machine.isComplete === true });
     isStateEdited = true;
   };
-  if (awaitingUpdate && !node.liveVm)
+  if (!node.liveVm)
     method.whenPassed = (requireLease) =>
       editState(requireLease).catch((error: unknown) =>
         report(`Pulumi has to record its change, which takes longer: ${messageOf(error)}`),
       );
   const updateUnlessEdited = (): Promise<void> =>
-    isStateEdited ? Promise.resolve() : recordInState(options, planned, node, change);
+    isStateEdited ? Promise.resolve() : recordInState(run, planned, node, change);
   return Object.assign(method, { record: updateUnlessEdited });
 }
 
 /** Gives the nodes that were recorded without the engine what cannot hurt them, like tags. @throws CommandError. */
-export async function updateRecorded(options: NodeUpdateOptions): Promise<void> {
-  const waiting = [...(options.awaitingUpdate?.values() ?? [])];
+export async function updateRecorded(run: Run): Promise<void> {
+  const waiting = [...run.progress.awaitingUpdate.values()];
   const nodes = waiting.map(({ node }) => node);
   const names = nodes.map(({ name }) => name);
-  options.log.progress(`finishing with one Pulumi update of ${named(names)}`);
+  run.log.progress(`finishing with one Pulumi update of ${named(names)}`);
   try {
-    await applyUpdate(options, {
+    await applyUpdate(run, {
       targets: nodes.flatMap(({ urns }) => urns),
       run: { onlyNodes: names, nodes: Object.fromEntries(waiting.map(({ node, inRun }) => [node.name, inRun])) },
       message: `prox-ops: finish ${named(names)}`,
       signal: undefined,
-      policyPacks: policyPacksFor(options, nodes),
+      policyPacks: policyPacksFor(run, nodes),
     });
   } catch (error) {
     const next = `Only the last update has failed. The changed nodes are in service. Fix the error, then run ${proxOps('roll')}`;

@@ -21,7 +21,7 @@ import type { PhaseTracker } from '../node/phaseTracker';
 import { stepOptions } from '../node/procedureRun';
 import type { NodeStage } from '../node/stage';
 import { inputsFromState, nodeInputs, readStage } from '../node/runningNode';
-import type { NodeUpdateOptions } from '../common/update';
+import type { Run } from '../common/run';
 import { plannedFate } from '@prox-ops/operations/preflight/rules/storage/plannedFate';
 import { repeatLeave } from '@prox-ops/operations/lifecycle/interrupted';
 
@@ -32,11 +32,7 @@ import { repeatLeave } from '@prox-ops/operations/lifecycle/interrupted';
  */
 
 /** Call before an update that replaces a VM. @throws StepError when the VM must not be deleted now. */
-export async function repeatLeftSteps(
-  run: NodeUpdateOptions,
-  change: PlannedNode,
-  tracker: PhaseTracker,
-): Promise<void> {
+export async function repeatLeftSteps(run: Run, change: PlannedNode, tracker: PhaseTracker): Promise<void> {
   const { stack, log } = run;
   const found = await readStage(stack, change.name);
   const { name, stage, state, leftSteps, configuration } = found;
@@ -68,7 +64,7 @@ export async function repeatLeftSteps(
 }
 
 /** Call before the update that removes or finishes a node. @throws CommandError when the node must not leave now. */
-export async function repeatAllSteps(run: NodeUpdateOptions, change: PlannedNode): Promise<void> {
+export async function repeatAllSteps(run: Run, change: PlannedNode): Promise<void> {
   const { stack, log, signal } = run;
   const { name, stage, state, identity } = await readStage(stack, change.name);
   if (!identity) return;
@@ -99,7 +95,7 @@ export async function repeatAllSteps(run: NodeUpdateOptions, change: PlannedNode
  * Call before an update that deletes a VM. The provider deletes whatever has the id, so the last check stops the update if
  * a stranger has it. Then the node leaves without the engine, and the state forgets its VM. @throws StepError.
  */
-export async function leaveTakenId(run: NodeUpdateOptions, change: PlannedNode, tracker: PhaseTracker): Promise<void> {
+export async function leaveTakenId(run: Run, change: PlannedNode, tracker: PhaseTracker): Promise<void> {
   const { stack, log } = run;
   const found = await readStage(stack, change.name);
   const { name, stage, state, leftSteps } = found;

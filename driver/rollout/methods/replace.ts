@@ -26,7 +26,8 @@ import { followsDeletion, operationOf, phaseOf } from '../../run/phases';
 import { nodeStage, type NodeStage } from '../node/stage';
 import { nodeInputs, readStage } from '../node/runningNode';
 import { leaveTakenId, provideMissingHolders, repeatLeftSteps } from './repeatInterruptedLeave';
-import { applyUpdate, policyPacksFor, unstoppable, type NodeUpdateOptions } from '../common/update';
+import { isParallel, type Run, unstoppable } from '../common/run';
+import { applyUpdate, policyPacksFor } from '../common/update';
 import { Restorable } from './restorable';
 import { saveEtcdBeforeAdding } from '../node/newControlPlane';
 import { recordedCustody } from '@prox-ops/operations/dataDisk/custody';
@@ -36,7 +37,7 @@ import { plannedFate } from '@prox-ops/operations/preflight/rules/storage/planne
 export class Replacement extends Restorable {
   /** The nodes whose VMs are replaced in the same update. */
   private batch: { members: Replacement[]; update?: Promise<void> } = { members: [this] };
-  private readonly driverSteps = driverSteps(this.options.batch !== undefined);
+  private readonly driverSteps = driverSteps(isParallel(this.run));
   /** The engine has finished with it. */
   private isUpdated = false;
   /** False if this run only continues what an earlier one has begun. */
@@ -48,15 +49,15 @@ export class Replacement extends Restorable {
 
   /** @param withoutApi its VM is that of the only control plane, whose API server has never started. */
   constructor(
-    options: NodeUpdateOptions,
+    run: Run,
     private readonly node: PlannedNode,
     private readonly withoutApi = false,
   ) {
-    super(options, node.name);
+    super(run, node.name);
   }
 
-  static together(options: NodeUpdateOptions, nodes: PlannedNode[]): Replacement[] {
-    const batch = { members: nodes.map((node) => new Replacement(options, node)) };
+  static together(run: Run, nodes: PlannedNode[]): Replacement[] {
+    const batch = { members: nodes.map((node) => new Replacement(run, node)) };
     for (const member of batch.members) member.batch = batch;
     return batch.members;
   }
@@ -75,7 +76,7 @@ export class Replacement extends Restorable {
   }
 
   async leave(): Promise<void> {
-    const { stack, log } = this.options;
+    const { stack, log } = this.run;
     this.hasBegun = true;
     if (this.withoutApi) await this.discard();
     if (this.node.action === 'roll back') await reconcile({ stack, log, neededTemplates: [] });
@@ -84,13 +85,13 @@ export class Replacement extends Restorable {
       await this.startOldVm(found);
       await this.startNewVm(found);
     }
-    await saveEtcdBeforeAdding(this.options, [this.node]);
-    if (this.driverSteps.length === 0) return this.repeatLeave(this.options);
+    await saveEtcdBeforeAdding(this.run, [this.node]);
+    if (this.driverSteps.length === 0) return this.repeatLeave(this.run);
     await this.leaveSteps(this.batch.members.length > 1 ? stepsFor('drain') : this.driverSteps);
   }
 
   private async leaveSteps(due: LifecycleStep[]): Promise<void> {
-    const { state, planned, inputs } = await nodeInputs(this.options.stack, this.name);
+    const { state, planned, inputs } = await nodeInputs(this.run.stack, this.name);
     const steps = this.stepsWith(inputs);
     // For a disk that the VM owns, only the update decides whether it is handed over, so these steps do not count on it.
     const fate = recordedCustody(steps.inputs.node) === 'held' ? plannedFate(this.node) : undefined;
@@ -108,7 +109,7 @@ export class Replacement extends Restorable {
 
   /** Ctrl-C ends the update only while a node can still keep its VM. Later, another update would have to finish the same work. */
   private async updateUntilStopped(members: Replacement[]): Promise<void> {
-    const { signal, log } = this.options;
+    const { signal, log } = this.run;
     const controller = new AbortController();
     const stop = (): void => {
       if (members.some((one) => one.mayKeepVm())) return controller.abort();
@@ -122,19 +123,19 @@ export class Replacement extends Restorable {
   override async join(): Promise<void> {
     this.tracker.failed = undefined;
     if (!this.isUpdated) {
-      await this.repeatLeave(unstoppable(this.options));
+      await this.repeatLeave(unstoppable(this.run));
       await this.update([this], undefined);
     }
     if (this.driverSteps.length > 0) await (await this.steps()).finish(this.driverSteps);
   }
 
   override async restore(): Promise<void> {
-    const { options, name, before, tracker } = this;
-    const state = await readState(options.stack).catch(() => undefined);
+    const { run, name, before, tracker } = this;
+    const state = await readState(run.stack).catch(() => undefined);
     const begun = LIFECYCLE.filter(({ leaving }) => tracker.begun.includes(leaving)).map(({ step }) => step);
     await (state || !before ? super.restore() : this.undoLeave(before.steps, begun)).catch((error: unknown) => {
       if (!this.isUnrecorded || !this.hasBegun) throw error;
-      options.log.notice(
+      run.log.notice(
         name,
         `${name} is in service again on its old VM. The state could not record that, so the rollout lease stays held. ` +
           `Once the state can be written, run ${proxOps('abort')}`,
@@ -160,7 +161,7 @@ export class Replacement extends Restorable {
   }
 
   private async inspectState(): Promise<ChangeProgress> {
-    const { stack, log } = this.options;
+    const { stack, log } = this.run;
     const { name, tracker, hasBegun } = this;
     const { failed, done } = tracker;
     // If the first step fails, it has released the lease again.
@@ -181,16 +182,16 @@ export class Replacement extends Restorable {
   }
 
   private async discard(): Promise<void> {
-    const { config, planned, inputs } = await nodeInputs(this.options.stack, this.name);
+    const { config, planned, inputs } = await nodeInputs(this.run.stack, this.name);
     const needs = vmNeedsOf(config, planned);
     await this.stepsWith(inputs).withoutLease('roll back', (step) =>
       discardNewVm({ ...step, ctx: { ...step.ctx, needs } }),
     );
   }
 
-  private async repeatLeave(options: NodeUpdateOptions): Promise<void> {
+  private async repeatLeave(run: Run): Promise<void> {
     const { node, tracker } = this;
-    if (replacesVm(node) && !this.hasNoOldVm()) await repeatLeftSteps(options, node, tracker);
+    if (replacesVm(node) && !this.hasNoOldVm()) await repeatLeftSteps(run, node, tracker);
   }
 
   private mayKeepVm(): boolean {
@@ -204,11 +205,12 @@ export class Replacement extends Restorable {
 
   /** @param signal undefined: Ctrl-C does not interrupt it. */
   private async update(members: Replacement[], signal: AbortSignal | undefined): Promise<void> {
-    const { options } = this;
+    const { run } = this;
+    const { watch, nextNode } = run.batch;
     const nodes = members.map(({ node }) => node);
     const names = nodes.map(({ name }) => name);
-    for (const { node, tracker } of members) await leaveTakenId(options, node, tracker);
-    const state = await readState(options.stack);
+    for (const { node, tracker } of members) await leaveTakenId(run, node, tracker);
+    const state = await readState(run.stack);
     for (const member of members) {
       const found = nodeStage(state, undefined, member.name);
       member.before = found.unchanged && { found, steps: await member.stepsFromState(state, found.unchanged) };
@@ -226,20 +228,20 @@ export class Replacement extends Restorable {
           ? { hasOldVm: true }
           : { keepsNothing: true })),
       isRequested: forced.includes(node.forced ?? ''),
-      isLinked: options.linkable?.includes(node.name) === true,
+      isLinked: run.clones.linkable.includes(node.name),
       // A rollback is a clone of another template.
-      hasCopiedDisk: node.action === 'replace' && options.copied?.includes(node.name) === true,
+      hasCopiedDisk: node.action === 'replace' && run.batch.copied.includes(node.name),
     });
-    await applyUpdate(options, {
+    await applyUpdate(run, {
       targets: nodes.flatMap(({ urns }) => urns),
       deletes: names,
       ...(forced.length > 0 && { replace: forced }),
       run: {
         onlyNodes: names,
         nodes: Object.fromEntries(nodes.map((node) => [node.name, inRun(node)])),
-        ...(options.batch && { wholeBatch: true }),
-        ...(options.watch && { watch: options.watch }),
-        ...(options.nextNode !== undefined && { nextNode: options.nextNode }),
+        ...(isParallel(run) && { wholeBatch: true }),
+        ...(watch > 0 && { watch }),
+        ...(nextNode !== undefined && { nextNode }),
       },
       onEvent: (event) => {
         const urn = operationOf(event)?.urn;
@@ -249,17 +251,17 @@ export class Replacement extends Restorable {
       },
       message: `prox-ops roll: ${names.join(', ')}`,
       signal,
-      policyPacks: policyPacksFor(options, nodes),
+      policyPacks: policyPacksFor(run, nodes),
     });
     for (const member of members) member.isUpdated = true;
     await this.forgetPlatforms().catch((error: unknown) =>
-      options.log.notice('stack file', `Remove \`platform\` from ${named(names)} yourself: ${messageOf(error)}`),
+      run.log.notice('stack file', `Remove \`platform\` from ${named(names)} yourself: ${messageOf(error)}`),
     );
   }
 
   /** A direct `pulumi up` has only the stack file, and would name the installer of the earlier VM. */
   private async forgetPlatforms(): Promise<void> {
-    const { stack, log } = this.options;
+    const { stack, log } = this.run;
     const config = await stackConfig(stack);
     if (Object.values(config.nodes).every(({ platform }) => platform === undefined)) return;
     const state = await readState(stack);

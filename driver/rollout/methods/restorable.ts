@@ -37,7 +37,8 @@ import { PhaseTracker } from '../node/phaseTracker';
 import { stepOptions } from '../node/procedureRun';
 import { isBeingReplaced, nodeStage, type NodeStage } from '../node/stage';
 import { inputsFromState, nodeInputs, readStage, runningNode } from '../node/runningNode';
-import { applyUpdate, contextOf, unstoppable, type NodeUpdateOptions } from '../common/update';
+import { isParallel, type Run, unstoppable } from '../common/run';
+import { applyUpdate, contextOf } from '../common/update';
 import { noWayBack, talosRollback } from './wayBack';
 import { revertNodeSettings } from './settings';
 import { proxmoxOf } from '../../engine/access/clients';
@@ -51,10 +52,10 @@ export class Restorable implements ChangeMethod {
   protected readonly tracker: PhaseTracker;
 
   constructor(
-    protected readonly options: NodeUpdateOptions,
+    protected readonly run: Run,
     readonly name: string,
   ) {
-    this.tracker = new PhaseTracker(name, options.log);
+    this.tracker = new PhaseTracker(name, run.log);
   }
 
   join(): Promise<void> {
@@ -63,15 +64,15 @@ export class Restorable implements ChangeMethod {
 
   /** Needs neither an update nor a state that can be written, unless the node has a new VM. */
   async restore(): Promise<void> {
-    const { options, name } = this;
-    const { stack } = options;
+    const { run, name } = this;
+    const { stack } = run;
     const removed = await removedNode(stack, name);
     if (removed) return this.restoreRemoved(removed);
     const found = await readStage(stack, name);
     // Only the lease knows what a change in place has left. A half-replaced control plane may be why it cannot be read.
     const node = nodeStage(found.state, await (isBeingReplaced(found) ? tryReadLease : readLease)(stack), name);
     const undo = node.leased && undoOf(node.leased);
-    if (undo) return revertNodeSettings(options, name, undo);
+    if (undo) return revertNodeSettings(run, name, undo);
     if (isBeingReplaced(node)) {
       await this.removeStrayInstallation(node);
       if (!node.unchanged) return this.joinNewVm(node);
@@ -88,7 +89,7 @@ export class Restorable implements ChangeMethod {
   }
 
   async inspect(): Promise<ChangeProgress> {
-    const node = await readStage(this.options.stack, this.name);
+    const node = await readStage(this.run.stack, this.name);
     switch (node.stage) {
       case 'inService':
       case 'leased':
@@ -114,7 +115,7 @@ export class Restorable implements ChangeMethod {
     const changes = new ChangeSet();
     try {
       const restoring = await this.restoring(found, changes);
-      await preview(this.options.stack, { ...restoring, run: { ...restoring.run, planOnly: true } });
+      await preview(this.run.stack, { ...restoring, run: { ...restoring.run, planOnly: true } });
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
       // It cannot be restored. Its replacement may still be possible.
@@ -128,7 +129,7 @@ export class Restorable implements ChangeMethod {
    * menu, another installation would overwrite the release that it runs, which may be the only one that boots.
    */
   async needsOwnDefault({ action }: PlannedNode): Promise<boolean> {
-    const { stack } = this.options;
+    const { stack } = this.run;
     const { installBoot } = (await readLease(stack))?.inProgress.find(({ node }) => node === this.name) ?? {};
     if (!installBoot) return false;
     // Fails at once if its machine is off.
@@ -145,20 +146,20 @@ export class Restorable implements ChangeMethod {
   /** That VM cannot return to service if it was the last etcd member of its version, and has left. */
   protected async withOldVm(found: NodeStage): Promise<ChangeProgress> {
     const talos = runningOf(found)?.talos;
-    return { machine: 'old', onlyForwards: talos && (await noWayBack(this.options.stack, this.name, talos, 'finish')) };
+    return { machine: 'old', onlyForwards: talos && (await noWayBack(this.run.stack, this.name, talos, 'finish')) };
   }
 
   protected stepsWith(inputs: StepInputs): NodeSteps {
-    return new NodeSteps(inputs, stepOptions(this.options, this.name, this.tracker));
+    return new NodeSteps(inputs, stepOptions(this.run, this.name, this.tracker));
   }
 
   protected async steps(): Promise<NodeSteps> {
-    return this.stepsWith((await nodeInputs(this.options.stack, this.name)).inputs);
+    return this.stepsWith((await nodeInputs(this.run.stack, this.name)).inputs);
   }
 
   /** For the VM that the state has. The stack file may describe the next one. */
   protected async stepsFromState(state: StackState, node: NodeTarget): Promise<NodeSteps> {
-    return this.stepsWith(withControlPlanes(await inputsFromState(this.options.stack, state, node), state.members()));
+    return this.stepsWith(withControlPlanes(await inputsFromState(this.run.stack, state, node), state.members()));
   }
 
   /**
@@ -181,25 +182,25 @@ export class Restorable implements ChangeMethod {
   }
 
   protected recordReturn(): Promise<void> {
-    const { options, name } = this;
-    return recordReturned(options.stack, (state) => nodeStage(state, undefined, name).unchanged, {
-      report: options.log.reconciled,
+    const { run, name } = this;
+    return recordReturned(run.stack, (state) => nodeStage(state, undefined, name).unchanged, {
+      report: run.log.reconciled,
     });
   }
 
   /** Only the engine can configure a VM that has never been in service, and create its steps. */
   private async joinNewVm(found: NodeStage): Promise<void> {
-    const { options, name } = this;
-    const restoring = await this.restoring(found, new PhaseTracker(name, options.log));
+    const { run, name } = this;
+    const restoring = await this.restoring(found, new PhaseTracker(name, run.log));
     await this.startOldVm(found);
     // Neither a policy nor Ctrl-C may keep the node out of service.
-    await applyUpdate(options, {
+    await applyUpdate(run, {
       ...restoring,
       message: `prox-ops abort: ${name}`,
       signal: undefined,
       policyPacks: [],
     });
-    if (options.batch) await (await this.steps()).undoDrain();
+    if (isParallel(run)) await (await this.steps()).undoDrain();
   }
 
   /** Without its entry in the stack file, no installer is known for it. */
@@ -212,7 +213,7 @@ export class Restorable implements ChangeMethod {
 
   /** Until the last check, the state keeps a VM that was deleted in Proxmox, or has lost its system disk. Without an answer, it counts as present. */
   private async isVmGone({ joined, state }: NodeStage): Promise<boolean> {
-    const { stack } = this.options;
+    const { stack } = this.run;
     const node = joined?.node;
     if (!node || node.metal) return false;
     const proxmox = await proxmoxOf(stack, await stackConfig(stack));
@@ -251,20 +252,20 @@ export class Restorable implements ChangeMethod {
 
   /** The update of all resources of the node, with the release that its VM runs. @throws CommandError as `keptRelease`. */
   private async restoring(found: NodeStage, events: PhaseTracker | ChangeSet): Promise<UpdateOptions> {
-    const { options, name } = this;
-    const config = await stackConfig(options.stack);
+    const { run, name } = this;
+    const config = await stackConfig(run.stack);
     const release = keptRelease(config, found);
     const joined = found.joined?.node ?? found.identity;
     const ownedDisks = promisedDisksOf(found.state, name);
     return {
       targets: [...new Set([...found.state.ofNode(name).map(({ urn }) => urn), ...addedDataDisks(config, found)])],
       run: {
-        ...contextOf(options),
+        ...contextOf(run),
         nodes: {
           [name]: { ...release, ...(joined && { restored: joined }), ...(ownedDisks.length > 0 && { ownedDisks }) },
         },
         onlyNodes: [name],
-        wholeBatch: options.batch !== undefined,
+        wholeBatch: isParallel(run),
       },
       onEvent: (event) => events.add(event),
     };
@@ -277,8 +278,8 @@ export class Restorable implements ChangeMethod {
    */
   private async removeStrayInstallation({ leased, state }: NodeStage): Promise<boolean> {
     if (!leased?.installBoot) return false;
-    const { options, name } = this;
-    const { config, planned, joined, applied } = await nodeInputs(options.stack, name, state);
+    const { run, name } = this;
+    const { config, planned, joined, applied } = await nodeInputs(run.stack, name, state);
     const schematic = planned.installer ?? currentSchematicId(config, state, planned.variant);
     const wanted = schematic === undefined ? [] : [{ talos: planned.release.talos, schematic }];
     const isStray = async (step: Step): Promise<boolean> =>
@@ -286,9 +287,9 @@ export class Restorable implements ChangeMethod {
       (await lacksNewParts(step, applied)) ||
       (joined !== undefined && runsNoneOf(step, [joined, ...wanted]));
     if (!(await (await this.steps()).withoutLease('upgrade', isStray))) return false;
-    const running = await runningNode(options.stack, name);
-    options.log.progress('an upgrade may have left another Talos for its next boot: installing its own again', name);
-    const method = talosRollback(unstoppable(options), running, running.inputs.release);
+    const running = await runningNode(run.stack, name);
+    run.log.progress('an upgrade may have left another Talos for its next boot: installing its own again', name);
+    const method = talosRollback(unstoppable(run), running, running.inputs.release);
     await method.leave();
     await method.change();
     await method.join();

@@ -23,16 +23,13 @@ import { tryReadLease } from '../common/lease';
 import { Replacement } from './replace';
 import { procedureRun, stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
-import { unstoppable, type NodeUpdateOptions } from '../common/update';
+import { type Run, type Session, unstoppable, withBatch } from '../common/run';
 import { afterFailure } from '@prox-ops/operations/runtime/contract/permission';
 import { eachPermission } from '../../plan/permissions';
 import { keptLines } from '../../plan/heldNodes';
 
 /** The method that gives a node its previous release back, or why there is none. @param way.slot has it by then. */
-type Reverse = (
-  options: NodeUpdateOptions,
-  way: { slot: Slot; release: ReleaseTarget; withoutApi: boolean },
-) => ChangeMethod | string;
+type Reverse = (run: Run, way: { slot: Slot; release: ReleaseTarget; withoutApi: boolean }) => ChangeMethod | string;
 
 interface Reversal {
   /** Undefined: the stack file cannot keep the node on its previous release, which only an installer can do without. */
@@ -43,36 +40,24 @@ interface Reversal {
 }
 
 /** A node is rolled back alone, and Ctrl-C does not interrupt that. */
-export function forRollback(options: NodeUpdateOptions): NodeUpdateOptions {
-  const alone = unstoppable(options);
-  delete alone.batch;
-  delete alone.watch;
-  return { ...alone, permissions: eachPermission(options.permissions, afterFailure) };
+function forRollback(run: Run): Run {
+  const alone = withBatch(unstoppable(run), { together: [], watch: 0 });
+  return { ...alone, permissions: eachPermission(run.permissions, afterFailure) };
 }
 
-export function withRollback(
-  method: ChangeMethod,
-  options: NodeUpdateOptions,
-  node: PlannedNode,
-  reverse: Reverse,
-): ChangeMethod {
-  method.planRollback = (failed, error) => planRollback(forRollback(options), node, { failed, error }, reverse);
+export function withRollback(method: ChangeMethod, run: Run, node: PlannedNode, reverse: Reverse): ChangeMethod {
+  method.planRollback = (failed, error) => planRollback(forRollback(run), node, { failed, error }, reverse);
   return method;
 }
 
-async function planRollback(
-  options: NodeUpdateOptions,
-  node: PlannedNode,
-  failure: Failure,
-  reverse: Reverse,
-): Promise<Rollback> {
-  const { stack } = options;
+async function planRollback(run: Run, node: PlannedNode, failure: Failure, reverse: Reverse): Promise<Rollback> {
+  const { stack } = run;
   const { name, to, action } = node;
   const lease = await tryReadLease(stack);
   const { config, planned, inputs, joined } = await nodeInputs(stack, name);
   // In the plan of a resumed run, its VM has the new release already. After a manual change, the state is behind.
   const release = node.isChangedManually ? node.ran : joined;
-  const steps = new NodeSteps(inputs, stepOptions(options, name));
+  const steps = new NodeSteps(inputs, stepOptions(run, name));
   const { withoutApi = false, ...evidence } = await findEvidence(steps, lease, failure);
   const facts = { ...evidence, manual: config.rollout.rollback === 'manual' };
   const notNow = (obstacle: string): Rollback => ({ ...facts, obstacle, run: () => Promise.resolve('refused') });
@@ -87,13 +72,13 @@ async function planRollback(
   if (!lease && planCluster(config).controlPlanes.length > 1)
     return notNow(`The Kubernetes API does not answer, so ${name} may be healthy.`);
   const slot = way?.slot ?? planned.slot;
-  const method = reverse(options, { slot, release, withoutApi });
+  const method = reverse(run, { slot, release, withoutApi });
   if (typeof method === 'string') return notNow(method);
   const noDisk = noDiskFor(way?.config ?? config, name, { slot, variant: planned.variant });
   if (noDisk && method instanceof Replacement) return notNow(noNewVm(name, noDisk));
   const obstacle = await noWayBack(stack, name, release.talos, method instanceof Replacement ? 'roll back' : 'finish');
   if (obstacle !== undefined) return impossible(obstacle);
-  return { ...facts, run: (why) => rollBack(options, method, { way, from: to, to: release.talos, why }) };
+  return { ...facts, run: (why) => rollBack(run, method, { way, from: to, to: release.talos, why }) };
 }
 
 interface Failure {
@@ -129,12 +114,8 @@ async function findEvidence(
  * Runs the procedure with a method that goes back. The stack file then keeps the node on that slot, so that the next run
  * does not undo the rollback. If the node keeps its release, the file is as before.
  */
-export async function rollBack(
-  options: NodeUpdateOptions,
-  method: ChangeMethod,
-  { way, from, to, why }: Reversal,
-): Promise<Ending> {
-  const { stack, log } = options;
+export async function rollBack(run: Run, method: ChangeMethod, { way, from, to, why }: Reversal): Promise<Ending> {
+  const { stack, log } = run;
   const { name } = method;
   const { slot, write, needsTemplates = write !== undefined } = way ?? {};
   const edit = (edits: StackFileEdit[]): Promise<void> => filePorts(stack).writeIfValid(stackFileOf(stack), edits);
@@ -148,12 +129,12 @@ export async function rollBack(
   if (needsEntry || write) await edit([...written, ...(needsEntry ? [keptOn(slot)] : [])]);
   if (write) log.progress(`slot ${slot} of the stack file has ${releaseText(write)} again`, name);
   if (needsEntry && needsTemplates)
-    await prepareTemplate(options, name).catch(async (error: unknown) => {
+    await prepareTemplate(run, name).catch(async (error: unknown) => {
       await giveUp();
       throw error;
     });
   log.emit({ type: 'rollback.started', node: name, from, to, why });
-  const ending = await changeNodes([method], procedureRun(options, [{ name, from, to }], 'rolled back'));
+  const ending = await changeNodes([method], procedureRun(run, [{ name, from, to }], 'rolled back'));
   if (ending === 'changed') {
     if (!needsEntry && slot !== undefined && slot !== (nodes[name]?.release ?? releases.active))
       await edit([keptOn(slot)]);
@@ -170,7 +151,7 @@ export async function rollBack(
 }
 
 /** The final message of a run that has rolled back a node of this batch. */
-export async function afterRollback({ stack, log }: NodeUpdateOptions, batch: PlannedNode[]): Promise<string> {
+export async function afterRollback({ stack, log }: Session, batch: PlannedNode[]): Promise<string> {
   const isRolledBack = (name: string): boolean =>
     batch.length === 1 || log.events.some((event) => event.type === 'rollback.started' && event.node === name);
   const names = batch.map(({ name }) => name).filter(isRolledBack);

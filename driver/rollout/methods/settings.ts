@@ -24,15 +24,16 @@ import type { PlannedNode } from '../../plan/rollPlan';
 import { isOtherRunActive, tryReadLease } from '../common/lease';
 import { stepOptions } from '../node/procedureRun';
 import { nodeInputs } from '../node/runningNode';
-import { applyUpdate, unstoppable, type NodeUpdateOptions } from '../common/update';
+import { type Run, unstoppable } from '../common/run';
+import { applyUpdate } from '../common/update';
 import { withKeptKubernetes, keptKubernetes } from './keptKubernetes';
 import { withRecord, type ChangeToRecord, recordInState } from './recordInState';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { SAVED_AGAIN } from '../../plan/drift/followMachines';
 
 /** The method for an entry of the plan that changes settings. */
-export async function settingsMethod(options: NodeUpdateOptions, node: PlannedNode): Promise<ChangeMethod> {
-  const { stack, log } = options;
+export async function settingsMethod(run: Run, node: PlannedNode): Promise<ChangeMethod> {
+  const { stack, log } = run;
   const { name, differences } = node;
   const known = await nodeInputs(stack, name);
   const { config, state, planned, inputs, joined } = known;
@@ -42,7 +43,7 @@ export async function settingsMethod(options: NodeUpdateOptions, node: PlannedNo
     again: proxOps(`roll --nodes ${name}`),
     inRun: node.keepsRelease && joined ? withKeptKubernetes(joined, kubernetes) : { inPlace: {} },
   };
-  const update = (): Promise<void> => recordInState(options, planned, node, { ...recorded, isChange: true });
+  const update = (): Promise<void> => recordInState(run, planned, node, { ...recorded, isChange: true });
   if (differences.length === 0) return recording(name, update);
   const method = node.action as NewSettings['method'];
   const vm = [...new Set(differencesOfKind(differences, 'vm').map(({ path }) => topProperty(path)))];
@@ -59,20 +60,20 @@ export async function settingsMethod(options: NodeUpdateOptions, node: PlannedNo
     nextVm: plannedOptions(hardware),
     staysPending: previous !== undefined && !grows && staysPending(previous, hardware),
     grows,
-    updateVm: (kept) => updateVm(options, name, joined, kept),
+    updateVm: (kept) => updateVm(run, name, joined, kept),
     timeout: config.rollout.applyTimeout,
   };
-  const steps = stepOptions(options, name);
+  const steps = stepOptions(run, name);
   // That a machine has a setting does not show that it has booted with it, unless Talos accepts it only at a boot.
   const provesBoot = settings.some(({ staged }) => staged) && !readsNewForm(node.from ?? node.to);
   const isDue = method !== 'apply' && !provesBoot;
-  const why = isDue ? undefined : await needsNoGate(options, inputs, steps, wanted);
+  const why = isDue ? undefined : await needsNoGate(run, inputs, steps, wanted);
   if (why !== undefined) {
     log.progress(why, name);
     return recording(name, update);
   }
   const change = new SettingsChange(inputs, steps, wanted);
-  return withRecord(change, options, { planned, node, recorded }, async () => {
+  return withRecord(change, run, { planned, node, recorded }, async () => {
     const { configuration: next } = wanted;
     // The node may have got its new release in a manual upgrade.
     const isReleaseDue = node.ran !== undefined && !node.keepsRelease;
@@ -101,7 +102,7 @@ function staysPending(previous: Record<string, unknown>, next: object): boolean 
 
 /** @returns why the engine may apply the settings without the procedure; undefined if it may not. */
 async function needsNoGate(
-  options: NodeUpdateOptions,
+  run: Run,
   inputs: StepInputs,
   { ctx, deps }: InPlaceOptions,
   { method, configuration, previousVm: vm, grows, savesAgain }: NewSettings,
@@ -109,9 +110,9 @@ async function needsNoGate(
   const step = await openStep('apply', inputs, ctx, deps);
   const { name, address } = step.node;
   const isBroken = method === 'apply' && (await readMachineCondition(step)) !== 'working';
-  const lease = await tryReadLease(options.stack);
+  const lease = await tryReadLease(run.stack);
   // That run may be trying these settings, and revert them. The procedure refuses to start meanwhile.
-  if (isOtherRunActive(options, lease)) return undefined;
+  if (isOtherRunActive(run, lease)) return undefined;
   if (isBroken) {
     await saveIfEtcdAnswers(step, { isRecovery: true });
     return 'it does not work now, and its new settings may be the cure';
@@ -133,13 +134,13 @@ function nothing(): Promise<void> {
 }
 
 /** Gives a node whose change of settings was interrupted what the state and the lease have of it. @throws StepError. */
-export async function revertNodeSettings(options: NodeUpdateOptions, name: string, undo: Undo): Promise<void> {
-  const { state, inputs, joined } = await nodeInputs(options.stack, name);
-  const steps = new NodeSteps(inputs, stepOptions(unstoppable(options), name));
+export async function revertNodeSettings(run: Run, name: string, undo: Undo): Promise<void> {
+  const { state, inputs, joined } = await nodeInputs(run.stack, name);
+  const steps = new NodeSteps(inputs, stepOptions(unstoppable(run), name));
   await steps.underLease(undo.drained ? 'take back' : 'apply', nothing);
   await revertSettings(steps, undo, {
     configuration: undo.configured ? appliedConfiguration(state, name) : undefined,
-    updateVm: (kept) => updateVm(options, name, joined, kept),
+    updateVm: (kept) => updateVm(run, name, joined, kept),
   });
 }
 
@@ -158,17 +159,17 @@ function vmInputs(state: StackState, name: string): Record<string, unknown> {
 
 /** Only the VM and the sizes of its disks. Its description names the release and the patches, which follow later. */
 async function updateVm(
-  options: NodeUpdateOptions,
+  run: Run,
   name: string,
   release: ReleaseTarget | undefined,
   kept: Record<string, unknown> = {},
 ): Promise<void> {
-  const state = await readState(options.stack);
+  const state = await readState(run.stack);
   const resources = state.ofNode(name).filter(({ type }) => type === VM_TYPE || type === DATA_DISK_SIZE_TYPE);
   const vm = { description: vmInputs(state, name)['description'] ?? null, ...kept };
   // That hook asks the Kubernetes API, which is down while the only control plane is off.
   await applyUpdate(
-    { ...options, beforeUpdate: nothing },
+    { ...run, beforeUpdate: nothing },
     {
       targets: resources.map(({ urn }) => urn),
       run: { onlyNodes: [name], nodes: { [name]: { inPlace: { vm, ...(release && { release }) } } } },

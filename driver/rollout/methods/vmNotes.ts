@@ -10,7 +10,7 @@ import { recordMachine } from '../../engine/repairs/changedMachine';
 import { nestedSecrets, withPlaintexts } from '../../engine/access/stackSecrets';
 import { VM_TYPE } from '../../engine/state/state';
 import { CommandError } from '../../run/exit';
-import type { NodeUpdateOptions } from '../common/update';
+import type { Session } from '../common/run';
 import { proxmoxOf } from '../../engine/access/clients';
 import type { StackView } from '../../engine/view';
 
@@ -37,7 +37,7 @@ interface Notes {
 }
 
 /** @returns undefined if the node's VM is not there. */
-async function notesOf({ stack }: NodeUpdateOptions, { vmId, uuid }: NodePlan): Promise<Notes | undefined> {
+async function notesOf({ stack }: Session, { vmId, uuid }: NodePlan): Promise<Notes | undefined> {
   const proxmox = await proxmoxOf(stack);
   const vm = await proxmox.vm(vmId);
   if (!vm?.config || !looksLikeOurs({ kind: 'node', vmId: vm.vmid, uuid }, vm.config)) return undefined;
@@ -50,25 +50,25 @@ async function notesOf({ stack }: NodeUpdateOptions, { vmId, uuid }: NodePlan): 
 }
 
 /** @throws CommandError if the VM is another one. */
-export async function describeVm(options: NodeUpdateOptions, planned: NodePlan, description: string): Promise<void> {
-  const notes = await notesOf(options, planned);
+export async function describeVm(session: Session, planned: NodePlan, description: string): Promise<void> {
+  const notes = await notesOf(session, planned);
   if (!notes) throw new CommandError(`VM ${planned.vmId} is not the VM of this node.`);
   await notes.describe(description);
 }
 
 /** Call it before an update that records a change in place. The provider would replace all notes by the new description. */
 export async function keepNotes(
-  options: NodeUpdateOptions,
+  session: Session,
   view: StackView,
   planned: NodePlan,
   release: ReleaseTarget,
 ): Promise<void> {
   const description = await newDescription(view, planned, release);
-  const notes = description === undefined ? undefined : await notesOf(options, planned);
+  const notes = description === undefined ? undefined : await notesOf(session, planned);
   if (description === undefined || !notes?.hasOthers) return;
-  const report = (message: string): void => options.log.progress(message, planned.name);
+  const report = (message: string): void => session.log.progress(message, planned.name);
   await recordMachine(
-    options.stack,
+    session.stack,
     planned.name,
     { description },
     { report, first: () => notes.describe(description) },

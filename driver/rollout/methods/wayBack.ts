@@ -14,13 +14,14 @@ import { stackConfig } from '../../stack/stackFile';
 import { clusterPorts } from '../../engine/access/ports';
 import { stepOptions } from '../node/procedureRun';
 import type { RunningNode } from '../node/runningNode';
-import { type NodeUpdateOptions, contextOf } from '../common/update';
+import { basisOf, readDigests, type Run } from '../common/run';
+import { contextOf } from '../common/update';
 import { type RunningRelease, type SlotChoice, slotFor } from '../../../config/releases/slots';
 import { ConfigError } from '../../../config/problem';
 import { inRun } from '../../../config/run/overrides';
 import type { StackConfig } from '../../../config/schema';
 import { planRoll } from '../../plan/rollPlan';
-import { neededBy, prepareFor, removeBegunTemplates, withPreview } from '../common/prepare';
+import { neededBy, prepareFor, removeBegunTemplates } from '../common/prepare';
 import { StackView } from '../../engine/view';
 
 /**
@@ -56,7 +57,7 @@ export async function noWayBack(
 
 /** Installs the release that the state still has for the node. @param release the one that it was upgraded to. */
 export function talosRollback(
-  options: NodeUpdateOptions,
+  run: Run,
   running: RunningNode,
   release: ReleaseTarget,
   withoutApi = false,
@@ -72,7 +73,7 @@ export function talosRollback(
     ...(mayLackParts && { configuration: running.applied }),
     ...(etcd !== undefined && isOlderEtcd(etcd, newer) && { etcd }),
   };
-  return new UpgradeRollback({ ...inputs, release }, stepOptions(options, name), previous, withoutApi);
+  return new UpgradeRollback({ ...inputs, release }, stepOptions(run, name), previous, withoutApi);
 }
 
 /** How the stack file gives a node the release that it ran before. */
@@ -100,11 +101,16 @@ export function wayBackTo(config: StackConfig, node: string, release: RunningRel
 }
 
 /** Builds the template that the node's rollback needs, if that is missing. @throws CommandError. */
-export async function prepareTemplate(options: NodeUpdateOptions, name: string): Promise<void> {
-  const view = new StackView(options.stack);
-  const plan = await planRoll(view, { ...contextOf(options), acceptUsedIds: true });
+export async function prepareTemplate(run: Run, name: string): Promise<void> {
+  const view = new StackView(run.stack);
+  const digests = readDigests(run.stack);
+  const plan = await planRoll(view, { ...contextOf(run), acceptUsedIds: true });
   const nodes = plan.nodes.filter((node) => node.name === name);
   const prepare = neededBy(await view.config(), plan.prepare, nodes);
-  await removeBegunTemplates(options, prepare);
-  await prepareFor(withPreview(options, plan), { prepare, nodes: [] }, 'rollback');
+  await removeBegunTemplates(run, prepare);
+  await prepareFor(
+    { ...run, basis: basisOf(digests, plan.changes ?? [], 'unchecked') },
+    { prepare, nodes: [] },
+    'rollback',
+  );
 }

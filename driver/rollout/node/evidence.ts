@@ -4,7 +4,7 @@ import { clusterPorts } from '../../engine/access/ports';
 import { printable } from '../../run/format';
 import { secrets } from '../../run/secretFilter';
 import { bestEffort } from '../common/bestEffort';
-import type { NodeUpdateOptions } from '../common/update';
+import type { Session } from '../common/run';
 import { nodeInputs } from './runningNode';
 
 /** The node is out of service meanwhile. The timeout holds for finding the logs, and again for reading them. */
@@ -13,7 +13,7 @@ const MOST_QUOTES = 3;
 const LONGEST_QUOTE = 400;
 
 /** A rollback reboots or deletes the machine, and its logs are only in memory. Never throws: the rollback must follow. */
-export async function keepEvidence({ stack, log }: NodeUpdateOptions, name: string): Promise<void> {
+export async function keepEvidence({ stack, log }: Session, name: string): Promise<void> {
   const keep = async (): Promise<void> => {
     const { clock, deps } = clusterPorts(stack);
     const { access, settings, node } = (await nodeInputs(stack, name)).inputs;

@@ -1,5 +1,5 @@
 import type { InPlaceOptions } from '@prox-ops/operations/lifecycle/nodeSteps';
-import type { Ending, Run } from '@prox-ops/operations/procedure/changeNodes';
+import type { Ending, Run as Procedure } from '@prox-ops/operations/procedure/changeNodes';
 import type { RunNode } from '../../run/events';
 import type { RunOutcome } from '../../run/outcomes';
 import type { RunLog } from '../../run/runLog';
@@ -7,7 +7,7 @@ import { CommandError, ExitCode } from '../../run/exit';
 import { isLeaseHeldByAnotherRun } from '../common/lease';
 import { keepEvidence } from './evidence';
 import { PhaseTracker, stepReport } from './phaseTracker';
-import type { NodeUpdateOptions } from '../common/update';
+import { isParallel, type Run, type Session } from '../common/run';
 import { clusterPorts } from '../../engine/access/ports';
 import { runContext, runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';
 import { NOTHING } from '@prox-ops/operations/runtime/contract/permission';
@@ -47,54 +47,56 @@ export function nodeLog(
 
 /** Connects the procedure to the run's log and Ctrl-C. */
 export function procedureRun(
-  options: NodeUpdateOptions,
+  session: Session,
   nodes: LoggedNode[],
   success: RunOutcome,
   position?: PositionInRun,
-): Required<Run> {
-  const { log, signal } = options;
+): Required<Procedure> {
+  const { log, signal } = session;
   return {
     ...nodeLog(log, nodes, success, position),
     signal,
     report: (message, node) => log.progress(message, node),
-    keepEvidence: (node) => keepEvidence(options, node),
+    keepEvidence: (node) => keepEvidence(session, node),
     isLocked: async (error) =>
-      (error instanceof CommandError && error.exitCode === ExitCode.held) || (await isLeaseHeldByAnotherRun(options)),
+      (error instanceof CommandError && error.exitCode === ExitCode.held) || (await isLeaseHeldByAnotherRun(session)),
   };
 }
 
-type StepRun = Pick<
-  NodeUpdateOptions,
-  'runId' | 'log' | 'batch' | 'watch' | 'nextNode' | 'permissions' | 'goneNodes'
-> & {
-  stack: object;
-  signal?: AbortSignal;
-};
+type StepSession = Pick<Session, 'runId' | 'log'> & { stack: object; signal?: AbortSignal };
 
 /** For lifecycle steps that the driver runs itself. */
-export function stepOptions(
-  { stack, runId, signal, batch, log, watch, nextNode, permissions, goneNodes }: StepRun,
+export function stepOptions(run: Run, node: string, tracker?: PhaseTracker): InPlaceOptions {
+  const { watch, nextNode, together } = run.batch;
+  const { goneNodes } = run.progress;
+  const { deps } = clusterPorts(run.stack);
+  const { ctx, ...others } = unpermittedStepOptions(run, node, tracker);
+  return {
+    ...others,
+    ...(goneNodes.length > 0 && {
+      deps: { ...deps, env: { ...deps.env, ...runEnvironment({ ...runContext(deps.env), goneNodes }) } },
+    }),
+    watch,
+    ctx: {
+      ...ctx,
+      permission: run.permissions[node] ?? NOTHING,
+      nextNode,
+      ...(isParallel(run) && { batch: together }),
+    },
+  };
+}
+
+/** The same without a confirmed plan, so every leave step refuses. */
+export function unpermittedStepOptions(
+  { stack, runId, signal, log }: StepSession,
   node: string,
   tracker = new PhaseTracker(node, log),
 ): InPlaceOptions {
   const report = stepReport(log, node);
   const { clock, deps } = clusterPorts(stack);
-  const permission = permissions?.[node] ?? NOTHING;
   return {
-    deps: goneNodes
-      ? { ...deps, env: { ...deps.env, ...runEnvironment({ ...runContext(deps.env), goneNodes }) } }
-      : deps,
-    watch,
-    ctx: {
-      runId,
-      clock,
-      permission,
-      nextNode,
-      report,
-      reportDetail: report,
-      ...(signal && { signal }),
-      ...(batch && { batch }),
-    },
+    deps,
+    ctx: { runId, clock, permission: NOTHING, report, reportDetail: report, ...(signal && { signal }) },
     onPhase: (phase, state) => tracker.note({ phase, state }),
   };
 }

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/client';
 import { TalosError } from '@prox-ops/operations/clients/talos';
-import type { NodeUpdateOptions } from '../../../driver/rollout/common/update';
+import type { Session } from '../../../driver/rollout/common/run';
 import type { Ports } from '../../simulation/ports';
 import { product } from '../../simulation/product';
 import { Scenario } from '../../simulation/scenario';
 import type { Run } from '../../simulation/site';
+import { rollWith } from '../../simulation/flags';
 
-const { roll } = product('build/driver/rollout/commands/roll');
 const { rollBackOnRequest } = product('build/driver/rollout/commands/requestedRollback');
 const { abortRollout } = product('build/driver/rollout/methods/nodesInProgress');
 
@@ -24,14 +24,14 @@ describe('a read that fails while a node is Ready', () => {
     site = await Scenario.start({ nodes: ['w1'] });
   });
 
-  function start(fault: Fault, command: (run: NodeUpdateOptions) => Promise<unknown>): Run {
+  function start(fault: Fault, command: (run: Session) => Promise<unknown>): Run {
     return site['run']('laptop', 'roll', async (run) => {
       const { ports } = run.stack as unknown as { ports: Ports };
       Object.assign(ports, fault(ports));
       return `exit code ${String(await command(run))}`;
     });
   }
-  const replace = (run: NodeUpdateOptions): Promise<unknown> => roll({ ...run, nodes: ['w1'], confirm });
+  const replace = (run: Session): Promise<unknown> => rollWith(run, { nodes: ['w1'] });
 
   it('blocks its replacement, until the owner accepts that', async () => {
     const fault: Fault = ({ proxmox }) => ({ proxmox: () => Object.assign(proxmox('', ''), { vm: silentProxmox }) });

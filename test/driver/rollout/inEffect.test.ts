@@ -1,11 +1,8 @@
 import assert from 'node:assert/strict';
-import type { RollOptions } from '../../../driver/rollout/common/update';
 import { planText, valuesText } from '../../../driver/show/planView';
-import { product } from '../../simulation/product';
 import { Scenario } from '../../simulation/scenario';
 import type { Run } from '../../simulation/site';
-
-const { roll } = product('build/driver/rollout/commands/roll');
+import { type RollCall, rollWith } from '../../simulation/flags';
 
 describe('what a rollout says about a new setting', () => {
   let site: Scenario;
@@ -14,14 +11,13 @@ describe('what a rollout says about a new setting', () => {
     site.file.edit('w1: {', "w1: { patches: [{ machine: { sysctls: { vm.swappiness: '17' } } }],");
   });
 
-  function rollWith(more: Partial<RollOptions>): Run {
-    const act = (run: Omit<RollOptions, 'confirm'>) => roll({ ...run, confirm: async () => true, ...more });
-    return site.run('laptop', 'roll', async (run) => `exit code ${await act(run)}`);
+  function start(more: RollCall): Run {
+    return site.run('laptop', 'roll', async (run) => `exit code ${await rollWith(run, more)}`);
   }
 
   it('has both values before the first change', async () => {
     const shown: string[] = [];
-    await site.expect(0, rollWith({ confirm: async (plan) => shown.push(planText(plan), valuesText(plan)) > 0 }));
+    await site.expect(0, start({ confirm: async (plan) => shown.push(planText(plan), valuesText(plan)) > 0 }));
     assert.equal(shown.length, 2);
     for (const text of shown) assert.match(text, /vm\.swappiness: \(none\) -> .?17/);
   });
@@ -29,7 +25,7 @@ describe('what a rollout says about a new setting', () => {
   it('is not "done" if the machine lacks the setting at the end', async () => {
     const own = site.world.settings.of(site.world.machines.of('w1'))!;
     const before = { ...own };
-    await site.expect(1, rollWith({ afterLastUpdate: async () => void Object.assign(own, before) }));
+    await site.expect(1, start({ afterLastUpdate: async () => void Object.assign(own, before) }));
     assert.match(site.message, /not in effect.*\n {2}w1: machine\.sysctls\.vm\.swappiness/);
   });
 });

@@ -7,11 +7,9 @@ import { pauseNote, watchPause } from '../../../driver/rollout/guards/pause';
 import { RunLog } from '../../../driver/run/runLog';
 import type { RunSession } from '../../../driver/run/session';
 import type { Event } from '../../simulation/faults';
-import { product } from '../../simulation/product';
 import { Scenario } from '../../simulation/scenario';
 import { describeCluster, emptyProject } from '../features/backup/sample';
-
-const { roll } = product('build/driver/rollout/commands/roll');
+import { rollWith } from '../../simulation/flags';
 
 describe('a pause', () => {
   const project = emptyProject();
@@ -56,7 +54,7 @@ describe('a pause', () => {
     const start = (isPaused: () => boolean) =>
       site['run']('laptop', 'roll', async (run) => {
         const whyPaused = () => Promise.resolve(isPaused() ? TEXT : undefined);
-        return `exit code ${await roll({ ...run, nodes, unattended: true, confirm: () => Promise.resolve(true), whyPaused })}`;
+        return `exit code ${await rollWith(run, { nodes, unattended: true, whyPaused })}`;
       });
     return { site, changed, start };
   }

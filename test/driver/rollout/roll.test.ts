@@ -21,7 +21,7 @@ describe('a roll whose node in progress blocks another node', () => {
 
   it('plans a third time if it is unattended, and changes the other node', async () => {
     const site = await interrupted();
-    const flags = { unattended: true, replace: [] };
+    const flags = { unattended: true };
     await site.expect(0, site.roll('laptop', flags));
     assert.match(site.story, /this run only finishes w1/);
     assert.equal(site.outcomeOf('w3'), 'replaced');

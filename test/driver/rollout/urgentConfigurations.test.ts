@@ -27,9 +27,9 @@ function urgent(
     linstor: { value: { nodes: [{ name: 'W3', connection_status: satellite }] } },
   };
   const log = { progress: () => undefined };
-  return urgentConfigurations(plan, { snapshot } as never, { stack: {}, nodes, log } as never).map(
-    (found) => found.node,
-  );
+  return urgentConfigurations(plan, { snapshot } as never, { stack: {}, log } as never, {
+    ...(nodes && { nodes }),
+  }).map((found) => found.node);
 }
 
 describe('new machine configurations that are applied before a node is replaced', () => {

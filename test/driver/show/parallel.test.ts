@@ -15,6 +15,7 @@ import type { RunEvent } from '../../../driver/run/events';
 import { nodesOf, OPENED, recorded, START, started, timed } from '../../support/events';
 import { planOf, PREFLIGHT, plannedNode } from './plans';
 import { namesInProgress } from '../../../driver/rollout/common/namesInProgress';
+import { type Session, startRun, withBatch } from '../../../driver/rollout/common/run';
 
 const NODES = ['w1', 'w2', 'w3'].map((name) => plannedNode(name));
 const PLAN = planOf(...NODES);
@@ -45,8 +46,9 @@ describe('driver: several workers at the same time', () => {
   });
 
   it('are passed to the lifecycle steps as a batch', () => {
-    assert.deepEqual(contextOf({ runId: 'r' }), { runId: 'r' });
-    assert.deepEqual(contextOf({ runId: 'r', batch: ['w1', 'w2'] }), { runId: 'r', batch: ['w1', 'w2'] });
+    const run = startRun({ runId: 'r' } as Session, {});
+    assert.deepEqual(contextOf(run), { runId: 'r' });
+    assert.deepEqual(contextOf(withBatch(run, { together: ['w1', 'w2'] })), { runId: 'r', batch: ['w1', 'w2'] });
   });
 
   it('are all named in the status if they are out of service', () => {

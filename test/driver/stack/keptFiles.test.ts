@@ -5,7 +5,7 @@ import { runEnvironment } from '@prox-ops/operations/runtime/contract/runContext
 import { readPatchFile } from '../../../config/reading/patchFiles';
 import { projectContents } from '../../../driver/features/backup/projectFiles';
 import { programDigest } from '../../../driver/plan/planDigest';
-import type { NodeUpdateOptions } from '../../../driver/rollout/common/update';
+import { basisOf, type Session } from '../../../driver/rollout/common/run';
 import { refuseOtherProgram } from '../../../driver/rollout/guards/otherProgram';
 import { readStackFile, setNodeSlot } from '../../../driver/stack/stackFile';
 import { withValue } from '../../../driver/stack/yamlEdit';
@@ -89,8 +89,8 @@ describe('the files of a run', () => {
     mkdirSync(at('apps'));
     writeFileSync(at('index.ts'), "import './apps/photos';");
     writeFileSync(at('apps/photos.ts'), '1;');
-    const stack = { workspace: { workDir: project.directory } } as NodeUpdateOptions['stack'];
-    const run = { stack, programDigest: programDigest(stack) } as NodeUpdateOptions;
+    const stack = { workspace: { workDir: project.directory } } as Session['stack'];
+    const run = { stack, basis: basisOf({ planDigest: '', programDigest: programDigest(stack) }, [], 'checked') };
     writeFileSync(at('apps/photos.ts'), '1;');
     refuseOtherProgram(run, 'w2', 'roll');
     writeFileSync(at('apps/photos.ts'), '2;');

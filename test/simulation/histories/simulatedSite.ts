@@ -18,14 +18,12 @@ import {
   sysctlsIn,
   type TrueNode,
 } from './site';
+import { planWith, rollWith } from '../flags';
 
-const { roll } = product('build/driver/rollout/commands/roll');
-const { withPlanOptions } = product('build/driver/cli/commands/planOptions');
 const { readStackStatus, statusText } = product('build/driver/cli/commands/status');
 const { situationText } = product('build/driver/cli/situation/read');
 const { readState } = product('build/driver/engine/state/state');
 const { releaseEdits } = product('build/driver/stack/stackFile');
-const { readWholePlan } = product('build/driver/cli/commands/plan');
 
 const MINUTE = 60_000;
 /** Only a rollout has to report that a killed run has left Flux suspended. */
@@ -84,7 +82,7 @@ export class SimulatedHistory implements HistorySite {
         if (command !== 'roll') return `exit code 0, ${NO_ROLLOUT}`;
         const maxNodes = values['max-nodes'] !== undefined && { maxNodes: Number(values['max-nodes']) };
         const { strategy, ...others } = values;
-        const flags = withPlanOptions(options.stack, {
+        const exitCode = await rollWith(options, {
           ...others,
           ...(strategy !== undefined && { strategy: strategy as 'auto' | 'in-place' | 'replace' }),
           ...maxNodes,
@@ -93,7 +91,7 @@ export class SimulatedHistory implements HistorySite {
           ...(values.nodes && { nodes: values.nodes.flatMap((list) => list.split(',')) }),
           parallel: Number(values.parallel ?? 1),
         });
-        return `exit code ${await roll({ ...options, ...flags, confirm: () => Promise.resolve(true) })}`;
+        return `exit code ${exitCode}`;
       });
     };
     site.onEvent = (event, process) => {
@@ -149,7 +147,7 @@ export class SimulatedHistory implements HistorySite {
 
   plan(): Promise<Plan | undefined> {
     const plan = this.read('plan', async ({ stack }) => {
-      const { plan: planned, report } = await readWholePlan(stack);
+      const { plan: planned, report } = await planWith(stack);
       return { nodes: planned.nodes.map(({ name, action }) => ({ name, action })), ...report };
     });
     return plan.catch(() => undefined);

@@ -1,12 +1,9 @@
 import assert from 'node:assert/strict';
 import type { MeasuredReplacement } from '../../../../driver/plan/history';
-import type { RollOptions } from '../../../../driver/rollout/common/update';
 import type { Event } from '../../../simulation/faults';
-import { product } from '../../../simulation/product';
 import type { RollRequest } from '../../../simulation/request';
 import { Scenario } from '../../../simulation/scenario';
-
-const { roll } = product('build/driver/rollout/commands/roll');
+import { type RollCall, rollWith } from '../../../simulation/flags';
 
 const MINUTE = 60_000;
 const WORKERS = { nodes: ['w1', 'w2', 'w3'], keepsDisks: true } satisfies RollRequest;
@@ -20,15 +17,14 @@ async function cluster(duration: string, request: RollRequest = WORKERS, ...even
     site,
     waitUntil: (time: string) => clock.run(clock.delay(Date.parse(`2026-11-${time}Z`) - clock.now()), Infinity),
     /** @param minutes that a worker took in an earlier run. */
-    start: (options: Partial<RollOptions>, minutes?: number) => {
+    start: (options: RollCall, minutes?: number) => {
       const phases = { join: (minutes ?? 0) * MINUTE };
       const history: MeasuredReplacement[] = [{ run: 'earlier', role: 'worker', outcome: 'replaced', phases }];
       site.events.length = 0;
       return site['run']('laptop', 'roll', async (run) => {
         const { ports } = run.stack as unknown as { ports: object };
         if (minutes !== undefined) Object.assign(ports, { readHistory: () => Promise.resolve(history) });
-        const confirm = () => Promise.resolve(true);
-        return `exit code ${await roll({ ...run, nodes: request.nodes, confirm, ...options })}`;
+        return `exit code ${await rollWith(run, { nodes: request.nodes, ...options })}`;
       });
     },
     changed: () => site.events.flatMap((event) => (event.type === 'node.started' ? event.node : [])),

@@ -7,6 +7,7 @@ import { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
 import { product, viewOf } from '../../../simulation/product';
 import type { Options } from '../../../simulation/site';
 import { type Trouble, TROUBLES } from './troubles';
+import { planWith, rollWith } from '../../../simulation/flags';
 
 const { checkSituation } = product('build/driver/cli/situation/check');
 const { readHealth, healthReportText } = product('build/driver/cli/commands/health');
@@ -17,13 +18,11 @@ const { rebootNode } = product('build/driver/rollout/commands/reboot');
 const { rollBackOnRequest } = product('build/driver/rollout/commands/requestedRollback');
 const { abortRollout } = product('build/driver/rollout/methods/nodesInProgress');
 const { runningNode } = product('build/driver/rollout/node/runningNode');
-const { roll } = product('build/driver/rollout/commands/roll');
 const { planUp } = product('build/driver/rollout/commands/withoutDrain');
 const { hostPlanText, readHostPlan } = product('build/driver/features/power/host');
 const { checksText } = product('build/driver/show/checks');
 const { planText } = product('build/driver/show/planView');
 const { eventText } = product('build/driver/show/text');
-const { readWholePlan } = product('build/driver/cli/commands/plan');
 
 /** A worker on another host than the troubles. */
 const OTHER = 'w3';
@@ -80,7 +79,7 @@ const COMMANDS: Record<string, Act> = {
   health: async ({ stack }) => [healthReportText(await readHealth(stack))],
   verify: async ({ stack }) => [checksText(await verificationOf(withCertificates(stack), undefined))],
   plan: async ({ stack }) => {
-    const { plan, report } = await readWholePlan(stack);
+    const { plan, report } = await planWith(stack);
     return [planText(plan, report)];
   },
   up: async (run, { site }) => {
@@ -88,7 +87,7 @@ const COMMANDS: Record<string, Act> = {
     await planUp(run, site.file.read().config);
   },
   roll: async (run) => {
-    const exitCode = await roll({ ...run, nodes: [OTHER], replace: [OTHER], confirm: decline });
+    const exitCode = await rollWith(run, { replace: [OTHER], confirm: decline });
     return ['', exitCode === 2];
   },
   reboot: reboot(OTHER),

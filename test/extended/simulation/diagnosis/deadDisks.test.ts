@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { BadDay } from '../../../simulation/histories/badDays/badDay';
 import { PastingOwner } from './pastingOwner';
 import { product } from '../../../simulation/product';
+import { planWith } from '../../../simulation/flags';
 
 const { planText } = product('build/driver/show/planView');
-const { readWholePlan } = product('build/driver/cli/commands/plan');
 
 const causesOf = async ({ site }: BadDay): Promise<string[]> => {
   const { status, situation } = await site.readStatus();
@@ -122,7 +122,7 @@ describe('a VM without its system disk', function () {
 
 function planOf({ site }: BadDay, node: string): Promise<string> {
   return site.read('plan', async ({ stack }) => {
-    const { plan, report } = await readWholePlan(stack, { replace: [node] });
+    const { plan, report } = await planWith(stack, { replace: [node] });
     return planText(plan, report);
   });
 }

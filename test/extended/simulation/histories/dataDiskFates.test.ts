@@ -2,12 +2,10 @@ import assert from 'node:assert/strict';
 import { plannedFate } from '@prox-ops/operations/preflight/rules/storage/plannedFate';
 import type { DiskFate } from '@prox-ops/operations/runtime/contract/diskTerms';
 import { NO_TROUBLE } from '../../../simulation/process';
-import { product } from '../../../simulation/product';
 import { dataOn } from '../../../simulation/proxmox/guests';
 import { edited } from '../../../simulation/histories/edits';
 import { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
-
-const { readWholePlan } = product('build/driver/cli/commands/plan');
+import { planWith } from '../../../simulation/flags';
 
 const [NODE, VM, HOLDER] = ['w2', 112, 1_000_112];
 const LOCAL = { system: 'local-lvm', data: 'local-lvm' };
@@ -40,7 +38,7 @@ function fateInPlan(history: ProxmoxHistory, replace: string[] = []): Promise<Di
     const {
       plan,
       report: { blockers },
-    } = await readWholePlan(stack, { replace, strategy: 'auto' });
+    } = await planWith(stack, { ...(replace.length > 0 && { replace }), strategy: 'auto' });
     const change = plan.nodes.find(({ name }) => name === NODE) ?? assert.fail('the plan does not change the node');
     return blockers.some(({ code }) => code !== 'state-locked') ? 'refused' : plannedFate(change);
   });

@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict';
 import { edited } from '../../../simulation/histories/edits';
 import { SimulatedHistory } from '../../../simulation/histories/simulatedSite';
-import { product } from '../../../simulation/product';
-
-const { roll } = product('build/driver/rollout/commands/roll');
+import { rollWith } from '../../../simulation/flags';
 
 describe('an unattended run after a merge', () => {
   let history: SimulatedHistory;
@@ -11,8 +9,7 @@ describe('an unattended run after a merge', () => {
   beforeEach(() => void (history = new SimulatedHistory(true)));
 
   async function assertReachesEachNodeOnce(): Promise<void> {
-    const flags = { unattended: true, confirm: () => Promise.resolve(true) };
-    assert.equal(await history.read('roll', (options) => roll({ ...options, ...flags })), 0);
+    assert.equal(await history.read('roll', (options) => rollWith(options, { unattended: true })), 0);
     const changed = history.site.events.flatMap((event) => (event.type === 'node.finished' ? event.node : []));
     assert.deepEqual(changed.sort(), Object.keys(await history.nodes()).sort());
     assert.deepEqual([(await history.status()).differences, history.violations()], [[], []]);

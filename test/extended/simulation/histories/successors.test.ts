@@ -2,9 +2,7 @@ import assert from 'node:assert/strict';
 import { edited } from '../../../simulation/histories/edits';
 import { BadDay } from '../../../simulation/histories/badDays/badDay';
 import { ProxmoxHistory } from '../../../simulation/histories/proxmoxHistory';
-import { product } from '../../../simulation/product';
-
-const { readWholePlan } = product('build/driver/cli/commands/plan');
+import { planWith } from '../../../simulation/flags';
 
 describe('a minor release of Talos, if a new VM would be worse', () => {
   let site: ProxmoxHistory;
@@ -69,7 +67,7 @@ describe('what would be lost with a VM', () => {
 
   const reasonOf = (node: string) =>
     day.site.read('plan', async ({ stack }) => {
-      const { nodes } = (await readWholePlan(stack)).plan;
+      const { nodes } = (await planWith(stack)).plan;
       return nodes.find(({ name }) => name === node)?.choice ?? '';
     });
 

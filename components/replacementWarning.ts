@@ -5,11 +5,11 @@ import { optionFamily, OPTION_KINDS } from '@prox-ops/operations/vmOptions/optio
 import { vmDifferences, type VmDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { liveOptions, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { drawbacksIn } from '../config/machines/drawbacks';
-import { keepsVm } from '../config/planner/change';
 import { releaseDifferences, type Difference } from '../config/planner/differences';
 import { planChanges } from '../config/planner/planner';
 import { vmMethodsOf } from '../config/planner/vmProperties';
 import type { StackConfig } from '../config/schema';
+import { effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /**
  * The warning for a VM that a direct update would delete, and a rollout would keep. The engine does not show the program
@@ -29,7 +29,8 @@ export async function replacementWarning(
   ];
   const drawbacks = drawbacksIn(config)(name);
   const change = { name, role: node.role, from: '', to: '', action: 'replace' as const, differences, ...drawbacks };
-  if (differences.length === 0 || !planChanges([change], config, {}).nodes.every(keepsVm)) return undefined;
+  if (differences.length === 0 || !planChanges([change], config, {}).nodes.every((one) => effectsOf(one).vm === 'kept'))
+    return undefined;
   return `This update deletes the VM of ${name} with its system disk. To make the same change and keep the VM, run ${proxOps('roll')}`;
 }
 

@@ -3,11 +3,9 @@ import {
   OF_SETTINGS,
   type NodeAction,
   type SettingsAction,
-} from '@prox-ops/operations/preflight/action';
+} from '@prox-ops/operations/runtime/contract/nodeChange';
 import { named } from '@prox-ops/operations/runtime/words';
 import { differencesNeeding, type Difference } from './differences';
-
-export { changesSettings, isDrained, keepsVm, OF_SETTINGS } from '@prox-ops/operations/preflight/action';
 
 /** A change of one node. The planner gets one for each node, with the action that Pulumi would take, and all differences. */
 export interface PlannerChange {

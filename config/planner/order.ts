@@ -1,12 +1,13 @@
 import { watchTimes } from '@prox-ops/operations/runtime/time/watchTimes';
 import type { StackConfig } from '../schema';
-import { changesSettings, isDrained, keepsVm, settingsAction, type PlannerChange } from './change';
+import { settingsAction, type PlannerChange } from './change';
 import { differencesOfKind } from './differences';
+import { changesSettings, isDrained, effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** @param changes with control planes first. */
 export function sortChanges<T extends PlannerChange>(changes: T[]): T[] {
   const settings = settingsOrder(changes.filter(changesSettings));
-  const gone = changes.filter((change) => change.isVmGone && !keepsVm(change));
+  const gone = changes.filter((change) => change.isVmGone && effectsOf(change).vm !== 'kept');
   const releases = changes.filter((change) => !changesSettings(change) && !gone.includes(change));
   const last = releases.filter(({ keepsRelease }) => !keepsRelease);
   const servers = last.filter(({ action, role }) => action === 'kubernetes' && role === 'controlplane');

@@ -5,10 +5,11 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { noDiskFor, noNewVm } from '../nodes/images';
 import { upgradeSteps } from '../releases/upgradePath';
 import type { Release, StackConfig } from '../schema';
-import { drawbackOfNewVm, keepsVm, OF_SETTINGS, settingsAction, type PlannerChange } from './change';
+import { drawbackOfNewVm, settingsAction, type PlannerChange } from './change';
 import { methodOf, differencesNeeding, differencesOfKind, stepOf, type Difference } from './differences';
 import { exchangedInTurn, firstOfEachKind, sortChanges, ownNodeLast } from './order';
 import { reasonsOf } from './reasons';
+import { OF_SETTINGS, effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** The options of `roll` and `plan` that change the plan. */
 export interface PlanOptions {
@@ -67,7 +68,7 @@ export function planChanges<T extends PlannerChange>(
 function decide(node: PlannerChange, config: StackConfig, options: PlanOptions): [inPlace: boolean, choice?: string] {
   const { strategy = config.rollout.strategy } = options;
   const { name, role, differences } = node;
-  if (node.action !== 'replace') return [keepsVm(node)];
+  if (node.action !== 'replace') return [effectsOf(node).vm === 'kept'];
   if (node.metal) return [true, 'it has no VM'];
   const needs = needNewVm(node);
   // Only the preflight knows whether a new VM could have an older Kubernetes. It blocks that in place, unless the node is unfinished.

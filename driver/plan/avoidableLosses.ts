@@ -1,4 +1,4 @@
-import { replacesVm } from '@prox-ops/operations/preflight/action';
+import { replacesVm } from '@prox-ops/operations/runtime/contract/nodeChange';
 import type { Preflight } from '@prox-ops/operations/preflight/findProblems';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import type { FindingCode } from '@prox-ops/operations/runtime/findings/findingCodes';

@@ -10,13 +10,13 @@ import type { CustodyKind } from '@prox-ops/operations/runtime/contract/diskTerm
 import type { Stack } from '@pulumi/pulumi/automation';
 import { dataDiskSlots } from '../../config/nodes/placement';
 import { planCluster } from '../../config/plan';
-import { keepsVm } from '../../config/planner/change';
 import type { Deletion } from '../engine/vms/doomed';
 import type { StackState } from '../engine/state/state';
 import type { PlannedNode } from './rollPlan';
 import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
 import { proxmoxOf } from '../engine/access/clients';
 import type { StackAndState } from '../engine/view';
+import { effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** The nodes whose VM no longer exists, although no run has deleted it. @param diskless see `withoutSystemDisk`. */
 export function goneNodes(state: StackState, site: ProxmoxSite | undefined, diskless: string[] = []): string[] {
@@ -51,7 +51,7 @@ export async function withGoneVm(
 ): Promise<PlannedNode> {
   const gone: PlannedNode = { ...node, isVmGone: true };
   const planned = planCluster(config).nodes.find(({ name }) => name === node.name);
-  if (!planned || keepsVm(node)) return gone;
+  if (!planned || effectsOf(node).vm === 'kept') return gone;
   const { name, vmId, host, dataDisks } = planned;
   // After a refresh, no preview shows which disks the VM had.
   const mayHaveDisk = planKeepsDisk(node) || (!state.hasVm(name) && dataDisks.length > 0);

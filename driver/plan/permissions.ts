@@ -1,24 +1,9 @@
-import type { NodeAction } from '@prox-ops/operations/preflight/action';
+import { effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 import { allows, type Harm, NOTHING, type NodePermission } from '@prox-ops/operations/runtime/contract/permission';
 import type { ResourceChange } from '../engine/pulumi/changes';
 import type { Permissions } from '../engine/pulumi/engine';
 import { VM_TYPE } from '../engine/state/state';
 import type { PlannedNode, RollPlan } from './rollPlan';
-
-const OF_ACTION: Record<NodeAction, NodePermission> = {
-  apply: { upTo: 'configure' },
-  kubernetes: { upTo: 'configure' },
-  // The machine may have booted with the settings that are reverted.
-  drain: { upTo: 'drain', inRollback: 'stop' },
-  reboot: { upTo: 'stop' },
-  restart: { upTo: 'stop' },
-  upgrade: { upTo: 'stop' },
-  add: { upTo: 'stop' },
-  finish: { upTo: 'stop', inRollback: 'delete' },
-  replace: { upTo: 'delete' },
-  'roll back': { upTo: 'delete' },
-  remove: { upTo: 'delete' },
-};
 
 /** What a run may do to each node once this plan is confirmed. */
 export function permissionsOf({
@@ -38,7 +23,9 @@ export function permissionsOf({
 /** The plan of a node that is half built or half replaced has only the part that is left. */
 function ofChange({ action, forced }: PlannedNode, resources: ResourceChange[] = []): NodePermission {
   const mayLoseVm = forced !== undefined || resources.some((one) => isNewOrGone(one) || isDeleted(one));
-  return OF_ACTION[(action === 'add' || action === 'finish') && mayLoseVm ? 'replace' : action];
+  const isResumed = effectsOf({ action }).vm === 'created' && mayLoseVm;
+  const { harm: upTo, inRollback } = effectsOf({ action: isResumed ? 'replace' : action });
+  return { upTo, ...(inRollback && { inRollback }) };
 }
 
 function isNewOrGone({ type, ops }: ResourceChange): boolean {

@@ -1,5 +1,5 @@
 import { ZONE } from '@prox-ops/operations/clients/topology';
-import { isDrained, keepsVm } from '@prox-ops/operations/preflight/action';
+import { isDrained, effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 import type { ChangeRequirement } from '@prox-ops/operations/diagnosis/gates';
 import type { PreflightRequest, PreparedTemplate, NodeChange } from '@prox-ops/operations/preflight/request';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
@@ -77,7 +77,7 @@ function nodeChange({ present, ...node }: PreflightNode, cluster: ClusterPlan): 
   // A removed node is no longer in the stack file.
   if (!planned) return { ...node, ...NO_NEXT_VM };
   // A VM that Proxmox has migrated stays on that host, and does not need the one that it has left.
-  const host = keepsVm(node) ? (node.vmHost ?? planned.host) : planned.host;
+  const host = effectsOf(node).vm === 'kept' ? (node.vmHost ?? planned.host) : planned.host;
   const template = cluster.templates.find(({ key }) => key === planned.template && host === planned.host);
   return {
     ...node,
@@ -89,7 +89,7 @@ function nodeChange({ present, ...node }: PreflightNode, cluster: ClusterPlan): 
     address: planned.address,
     ...(planned.etcdAddresses && { etcdAddresses: planned.etcdAddresses }),
     host,
-    ...(!keepsVm(node) && planned.labels[ZONE] !== undefined && { zone: planned.labels[ZONE] }),
+    ...(effectsOf(node).vm !== 'kept' && planned.labels[ZONE] !== undefined && { zone: planned.labels[ZONE] }),
     release: node.keepsRelease
       ? { talos: node.to, kubernetes: node.kubernetes?.from ?? planned.release.kubernetes }
       : planned.release,

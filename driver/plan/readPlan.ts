@@ -8,7 +8,6 @@ import { readMove } from '@prox-ops/operations/dataDisk/custody';
 import { diskFate } from '@prox-ops/operations/dataDisk/fate';
 import { awaitingAdoption, keepsAdoptedConfiguration, obstacleOfAdoption } from '../../config/migrations/adopted';
 import { replacementOrder, planCluster } from '../../config/plan';
-import { keepsVm, OF_SETTINGS } from '../../config/planner/change';
 import { methodOf, differencesNeeding } from '../../config/planner/differences';
 import { planChanges, type PlannerResult, type PlanOptions } from '../../config/planner/planner';
 import { isTouched, type ResourceChange } from '../engine/pulumi/changes';
@@ -36,6 +35,7 @@ import { talosIn, proxmoxOf } from '../engine/access/clients';
 import { dataDiskSlots } from '../../config/nodes/placement';
 import { ownerIn } from '../engine/state/owner';
 import type { StackAndState } from '../engine/view';
+import { OF_SETTINGS, effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** `machines`: see `readRolloutContext`. Without it, the state counts as right. */
 type Known = RolloutContext | (StackAndState & { machines?: Comparison | undefined });
@@ -76,7 +76,7 @@ export async function readPlan(
   const due = pending.filter(({ name }) => !refused.some(({ node }) => node === name));
   const remaining = previewed.remaining.filter(({ node }) => !due.some(({ name }) => name === node));
   const inPlace = (previewed.changes ?? []).filter(({ node }) =>
-    nodes.some((one) => one.name === node && keepsVm(one)),
+    nodes.some((one) => one.name === node && effectsOf(one).vm === 'kept'),
   );
   const manualChanges = known.machines
     ? findingsOfPlan(known.config, known.machines, nodes, [...inPlace, ...remaining])

@@ -3,7 +3,6 @@ import { counted, named } from '@prox-ops/operations/runtime/words';
 import { wrapped } from '../../tools/print';
 import { remainingInRun, nodesLeftOut, type PlannedNode, type RollPlan } from '../plan/rollPlan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
-import { changesSettings, keepsVm } from '../../config/planner/change';
 import { heldLines } from '../plan/heldNodes';
 import { isUnanswered } from '../plan/unanswered';
 import { vmEffects } from '../plan/vmEffects';
@@ -16,6 +15,7 @@ import { isDowngrade } from './direction';
 import { usersLosses } from '../engine/state/usersResources';
 import { usersLossLines } from './usersResources';
 import { blockerLines, warningLines } from './findings';
+import { changesSettings, effectsOf, deletesVm } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** Formats the plan for the terminal. Without a preflight report, it has no expected times, blockers and warnings. */
 export function planText(
@@ -139,7 +139,9 @@ function nodesTable(nodes: PlannedNode[]): string {
 /** Empty for the other changes of a node that also gets another Kubernetes. */
 function kubernetesText(node: PlannedNode): string {
   const { action, kubernetes } = node;
-  return kubernetes && (action === 'kubernetes' || !keepsVm(node)) ? fromTo(kubernetes.from, kubernetes.to) : '';
+  return kubernetes && (action === 'kubernetes' || effectsOf(node).vm !== 'kept')
+    ? fromTo(kubernetes.from, kubernetes.to)
+    : '';
 }
 
 /** One line for the nodes that have the same reasons. */
@@ -154,10 +156,8 @@ function hasVm({ isVmGone, isVmDeleted, lacksSystemDisk }: PlannedNode): boolean
 
 export function orderText(nodes: PlannedNode[], parallel: number): string {
   const withVm = nodes.filter((node) => !node.metal && hasVm(node));
-  const deleted = namesOf(
-    withVm.filter(({ action, losesVm }) => losesVm || ['replace', 'roll back', 'remove'].includes(action)),
-  );
-  const kept = namesOf(withVm.filter(keepsVm)).filter((name) => !deleted.includes(name));
+  const deleted = namesOf(withVm.filter((node) => node.losesVm || deletesVm(node)));
+  const kept = namesOf(withVm.filter((one) => effectsOf(one).vm === 'kept')).filter((name) => !deleted.includes(name));
   const pace = parallel < 2 ? 'one at a time' : `up to ${parallel} workers at the same time when it is safe`;
   return [
     namesOf(nodes).length > 1 && `The nodes change in this order, ${pace}.`,

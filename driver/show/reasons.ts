@@ -1,7 +1,8 @@
-import { keepsVm, type PlannerChange } from '../../config/planner/change';
+import type { PlannerChange } from '../../config/planner/change';
 import { methodOf, type Difference, type SizeChange } from '../../config/planner/differences';
 import { reasonOf } from '../../config/planner/reasons';
 import { topProperty } from '../../config/planner/vmProperties';
+import { effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 const PARTS = { 'control plane': 'API server, controller manager, scheduler', kubelet: 'kubelet' };
 
@@ -11,13 +12,14 @@ export function whyOf(node: PlannerChange, wordsFor: (one: Difference) => string
   if (node.losesVm) return ['has not joined yet', 'its half-built VM is replaced'];
   if (action === 'add' || action === 'remove')
     return [action === 'add' ? 'has not joined yet' : 'not in the stack file'];
-  const shown = differences.filter((one) => keepsVm(node) || (action !== 'finish' && isAboutVm(one)));
+  const shown = differences.filter((one) => effectsOf(node).vm === 'kept' || (action !== 'finish' && isAboutVm(one)));
   const why = [...new Set(shown.flatMap(wordsFor))].map((text) => (part ? `${text}: ${PARTS[part]}` : text));
-  if (node.isVmGone && !keepsVm(node))
+  if (node.isVmGone && effectsOf(node).vm !== 'kept')
     return [node.lacksSystemDisk ? 'its VM has lost its system disk' : 'its VM no longer exists', ...why];
-  const none = keepsVm(node)
-    ? 'it already has what was edited, so nothing restarts'
-    : 'continues an interrupted replacement';
+  const none =
+    effectsOf(node).vm === 'kept'
+      ? 'it already has what was edited, so nothing restarts'
+      : 'continues an interrupted replacement';
   return [why.length > 0 ? why : none, choice].flat();
 }
 

@@ -63,7 +63,7 @@ export async function inspectCluster(
 ): Promise<Inspection> {
   const live = await readLiveCluster(clients, clock);
   const { nodes, snapshot, state } = live;
-  const [inPlace, replacement] = [requestOf(live, target, true), requestOf(live, target, false)];
+  const [inPlace, replacement] = [requestOf(live, target, 'upgrade'), requestOf(live, target, 'replace')];
   // Both ways drain the same pods.
   const admission = await admissionFindings(live.kubernetes, state, inPlace);
   const notChecked = [...gapsOf(live, admission), ...hostGaps(live), ...outOfReach(target)];
@@ -97,10 +97,10 @@ export async function inspectCluster(
   };
 }
 
-function requestOf(live: LiveCluster, target: TargetReleases, keepsVm: boolean): PreflightRequest {
+function requestOf(live: LiveCluster, target: TargetReleases, action: 'upgrade' | 'replace'): PreflightRequest {
   const { nodes, settings, linstorController } = live;
   const changes = nodes.map(({ name, role, address, talos, kubernetes }): NodeChange => ({
-    ...{ name, role, address, action: keepsVm ? 'upgrade' : 'replace' },
+    ...{ name, role, address, action },
     ...((target.talos ?? target.kubernetes) !== undefined && { release: { talos, kubernetes, ...target } }),
 
     dataDisk: { custody: assumedCustody(name, live), change: 'replace' },

@@ -5,11 +5,10 @@ import { valueOf } from '@prox-ops/operations/runtime/read';
 import { settingSubject } from '@prox-ops/operations/preflight/rules/proxmox/lostSettings';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { subjectOn } from '@prox-ops/operations/workloads/accepted';
-import { changesSettings, isDrained, keepsVm } from '../../../config/planner/change';
 import { type Difference, differencesOfKind } from '../../../config/planner/differences';
 import type { StackConfig } from '../../../config/schema';
 import type { PlannedNode } from '../rollPlan';
-import { replacesVm } from '@prox-ops/operations/preflight/action';
+import { replacesVm, changesSettings, effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 import { ACTIONS } from './actions';
 import { SIZES } from './manualChanges';
 import type { Comparison } from './compare';
@@ -56,7 +55,7 @@ export function findingsOfPlan(
     if (manual.action === 'move-data-disk' && isLeft) return beforeOtherHost(manual, host);
     if (isProtectedBy(own, manual)) return [];
     // The gates decide about a node that is down. If it gets a new VM, that is the way out.
-    if (of === 'power') return own.every(keepsVm) ? manual : [];
+    if (of === 'power') return own.every((one) => effectsOf(one).vm === 'kept') ? manual : [];
     if (of === 'release' && own.some(({ action }) => action === 'roll back')) return [];
     if (blocksDeletion(own, manual) || wouldUndo(own, manual.difference)) return blocking(manual);
     if (!isAccepted && overwrites(updated, manual.difference)) return blocking(manual);
@@ -98,7 +97,7 @@ function blocksDeletion(changes: PlannedNode[], { action, difference: { of } }: 
   if (action === 'holder-unreachable') return changes.some((one) => one.action !== 'apply');
   const [replacement] = changes.filter(replacesVm);
   // The machine would not return with its disks.
-  const stops = changes.some((one) => keepsVm(one) && isDrained(one) && one.action !== 'drain');
+  const stops = changes.some((one) => ['reboot', 'power cycle'].includes(effectsOf(one).boot));
   if (stops && of === 'disk' && action !== undefined && ACTIONS[action].beforeStart) return true;
   if (!replacement || action === undefined) return false;
   const isOfDataDisk = of === 'disk' && action !== 'unused-disk' && action !== 'detach-system-disk';

@@ -22,7 +22,6 @@ import { secrets } from '../../run/secretFilter';
 import { isEncrypted } from '../../stack/talosCheck';
 import type { MachineDifference, PlannedNode, RollPlan } from '../rollPlan';
 import { kubernetesIn, type RolloutContext } from '../rolloutContext';
-import { changesSettings } from '../../../config/planner/change';
 import {
   appliedConfiguration,
   compareMachine,
@@ -40,6 +39,7 @@ import { unanswered } from '../unanswered';
 import { talosIn } from '../../engine/access/clients';
 import type { Sides } from '../drift/sides';
 import { readImage } from './image';
+import { changesSettings } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 interface MachineReport {
   differences: MachineDifference[];

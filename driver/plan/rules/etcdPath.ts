@@ -7,14 +7,12 @@ import { etcdOf } from '../../../config/releases/etcd';
 import type { StackConfig } from '../../../config/schema';
 import { firstOfSeparateUpgrades } from '../../../config/planner/planner';
 import type { PlannedNode } from '../rollPlan';
-import { changesSettings } from '../../../config/planner/change';
+import { changesSettings, deletesVm } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 const { warning } = findingsAbout('version');
 
 type EtcdChange = Pick<PlannedNode, 'name' | 'action' | 'to'> &
   Partial<Pick<PlannedNode, 'role' | 'from' | 'differences'>>;
-
-const LEAVES_ETCD: readonly PlannedNode['action'][] = ['replace', 'roll back', 'remove'];
 
 /** Blocks control planes whose etcd would be too old to start, and warns at the one after which there is no way back. */
 export function etcdPathFindings(view: EtcdView, config: StackConfig, nodes: EtcdChange[]): Finding[] {
@@ -22,7 +20,7 @@ export function etcdPathFindings(view: EtcdView, config: StackConfig, nodes: Etc
   return nodes.flatMap(({ name, action, to }) => {
     const before = versions.cluster;
     const about = { node: name, object: 'etcd' };
-    if (LEAVES_ETCD.includes(action)) versions.leave(name);
+    if (deletesVm({ action })) versions.leave(name);
     const keepsEtcd = action === 'remove' || action === 'kubernetes' || changesSettings({ action });
     const own = keepsEtcd ? undefined : etcdOf(config, name, to);
     if (own !== undefined && !versions.start(name, own)) return etcdTooOld(name, to, own, versions.cluster);

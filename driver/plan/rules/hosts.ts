@@ -4,7 +4,7 @@ import { readHaGroup, readHaRules } from '@prox-ops/operations/clients/proxmox/h
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { attachedDisks } from '@prox-ops/operations/clients/proxmox/vmStorages';
-import { getsNewVm, leavesService } from '@prox-ops/operations/preflight/action';
+import { getsNewVm, leavesService } from '@prox-ops/operations/runtime/contract/nodeChange';
 import {
   failoverFindings,
   failsOver,

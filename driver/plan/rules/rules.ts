@@ -5,7 +5,9 @@ import {
   leavesService,
   replacesVm,
   waitsForCluster,
-} from '@prox-ops/operations/preflight/action';
+  effectsOf,
+  deletesVm,
+} from '@prox-ops/operations/runtime/contract/nodeChange';
 import { admissionFindings } from '@prox-ops/operations/preflight/rules/pods/admission';
 import { dataDiskFindings } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
 import type { NodeChange } from '@prox-ops/operations/preflight/request';
@@ -67,8 +69,8 @@ export type BuildCommand = 'up' | 'rebuild';
 const WHOLE_STACK: PreflightRule['commands'] = ['roll', 'up'];
 
 const followsStackFile = ({ ignoresStackFile }: NodeChange): boolean => !ignoresStackFile;
-const deletesVm = (change: NodeChange): boolean => !change.metal && (replacesVm(change) || change.action === 'remove');
-const restartsMachine = ({ action }: NodeChange): boolean => ['upgrade', 'reboot', 'restart'].includes(action);
+const losesVm = (change: NodeChange): boolean => !change.metal && deletesVm(change);
+const restartsMachine = (change: NodeChange): boolean => ['reboot', 'power cycle'].includes(effectsOf(change).boot);
 
 export const RULES: DriverRule[] = [
   // The other commands name the holder of the lock when they take it.
@@ -169,16 +171,16 @@ export const RULES: DriverRule[] = [
     },
   },
   {
-    concerns: (change) => deletesVm(change) || change.action === 'finish',
+    concerns: (change) => losesVm(change) || change.action === 'finish',
     passedBy: ['unfinished node'],
     find: vmAccessFindings,
   },
-  { concerns: deletesVm, passedBy: [], find: deletedVmFindings },
-  { concerns: deletesVm, passedBy: [], find: backupJobFindings },
-  { concerns: deletesVm, passedBy: ['unfinished node'], findsLosses: true, find: vmContentFindings },
-  { concerns: (change) => deletesVm(change) && replacesVm(change), passedBy: ['rollback'], find: unacceptedFindings },
+  { concerns: losesVm, passedBy: [], find: deletedVmFindings },
+  { concerns: losesVm, passedBy: [], find: backupJobFindings },
+  { concerns: losesVm, passedBy: ['unfinished node'], findsLosses: true, find: vmContentFindings },
+  { concerns: (change) => losesVm(change) && replacesVm(change), passedBy: ['rollback'], find: unacceptedFindings },
   {
-    concerns: deletesVm,
+    concerns: losesVm,
     passedBy: [],
     findsLosses: true,
     find: async ({ stack, config, token, request, site }) => {

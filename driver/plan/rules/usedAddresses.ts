@@ -1,5 +1,5 @@
 import { signOfUse, type SignOfUse } from '@prox-ops/operations/clients/neighbours';
-import { isUnbuilt } from '@prox-ops/operations/preflight/action';
+import { isUnbuilt } from '@prox-ops/operations/runtime/contract/nodeChange';
 import type { NodeChange } from '@prox-ops/operations/preflight/request';
 import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findings/finding';

@@ -2,7 +2,7 @@ import { namesSdnSet, readFirewall } from '@prox-ops/operations/clients/proxmox/
 import { type ProxmoxSite, strangerAt } from '@prox-ops/operations/clients/proxmox/inventory';
 import type { Memberships } from '@prox-ops/operations/clients/proxmox/memberships';
 import type { Reader } from '@prox-ops/operations/clients/proxmox/reads';
-import { isUnbuilt, waitsForCluster } from '@prox-ops/operations/preflight/action';
+import { isUnbuilt, waitsForCluster } from '@prox-ops/operations/runtime/contract/nodeChange';
 import type { NodeChange } from '@prox-ops/operations/preflight/request';
 import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
 import { cephBeforeDelete } from '@prox-ops/operations/preflight/rules/storage/hostCeph';

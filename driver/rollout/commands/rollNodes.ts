@@ -1,7 +1,6 @@
 import { packagePath } from '@prox-ops/operations/runtime/files/packagePath';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
-import { changesSettings, isDrained } from '../../../config/planner/change';
 import { planNextBatch } from '../../plan/batches';
 import { causesOfUnfinished } from '../../plan/drift/compareNow';
 import type { FullPlan } from '../../plan/readPlan';
@@ -21,6 +20,7 @@ import { afterRollback } from '../methods/rollback';
 import type { Continuation } from './continuation';
 import type { Preparation } from './preparation';
 import { changeInOrder, toContinue } from './loop';
+import { changesSettings, isDrained } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 export interface NodeRollout {
   run: Run;

@@ -12,7 +12,7 @@ import { changeBatch } from '../methods/changeBatch';
 import { leaseIn } from '../common/lease';
 import { readPlan } from '../../plan/readPlan';
 import { namesOf, verbOf } from '../../show/planView';
-import { changesSettings, settingsAction } from '../../../config/planner/change';
+import { settingsAction } from '../../../config/planner/change';
 import { interruptedSettings, revertInterrupted } from '../methods/nodesInProgress';
 import { afterSettings } from '../common/outcome';
 import { unpermittedStepOptions } from '../node/procedureRun';
@@ -29,6 +29,7 @@ import type { InterruptedCreation } from '../../engine/vms/interruptedCreations'
 import { finishLateJoins } from '../common/lateJoins';
 import { StackView } from '../../engine/view';
 import type { StackState } from '../../engine/state/state';
+import { changesSettings } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 // What `prox-ops up` does to running nodes before its update.
 

@@ -4,7 +4,7 @@ import { openingsFrom, openingText, type MaintenanceWindow, type Opening } from 
 import type { PlannedNode } from '../../plan/rollPlan';
 import type { PreflightReport } from '../../plan/preflightReport';
 import { duration } from '../../run/format';
-import { isDrained } from '../../../config/planner/change';
+import { isDrained } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 const MINUTE = 60_000;
 

@@ -2,7 +2,7 @@ import { partition } from 'es-toolkit/array/partition';
 import { ended } from '@prox-ops/operations/runtime/words';
 import { AWAITS_DISK } from '@prox-ops/operations/vm/diskCopy';
 import { swapAndStart } from '@prox-ops/operations/vm/ownSystemDisk';
-import { getsNewVm } from '@prox-ops/operations/preflight/action';
+import { getsNewVm } from '@prox-ops/operations/runtime/contract/nodeChange';
 import { type NodePlan, planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';
 import { clusterPorts } from '../../engine/access/ports';

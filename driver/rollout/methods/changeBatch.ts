@@ -1,6 +1,5 @@
 import { changeNodes, type Ending, type ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
 import type { PlannedNode } from '../../plan/rollPlan';
-import { changesSettings } from '../../../config/planner/change';
 import { SUCCESS } from '../../plan/history';
 import { changesOf } from '../../show/reasons';
 import { withDiskCopies } from './diskCopies';
@@ -11,6 +10,7 @@ import { procedureRun, type PositionInRun } from '../node/procedureRun';
 import { repeatAllSteps } from './repeatInterruptedLeave';
 import { withRollback } from './rollback';
 import { type Run, withBatch } from '../common/run';
+import { changesSettings } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** Runs the procedure with the method of the planned action. Only replacements share a batch. */
 export function changeBatch(given: Run, nodes: PlannedNode[], place: PositionInRun, limit = 1): Promise<Ending> {

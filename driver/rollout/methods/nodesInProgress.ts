@@ -8,7 +8,6 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { readState } from '../../engine/state/state';
 import type { PlannedNode } from '../../plan/rollPlan';
 import { type RolloutContext, siteIn } from '../../plan/rolloutContext';
-import { changesSettings } from '../../../config/planner/change';
 import { CommandError, ExitCode, failAs, messageOf } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { replacementMethods } from './changeBatch';
@@ -23,6 +22,7 @@ import { type Basis, type Run, type Session, startRun, withBatch } from '../comm
 import { toRestore } from '../../plan/permissions';
 import { lacksVm, withoutSystemDisk } from '@prox-ops/operations/diagnosis/facts';
 import type { ReadableStack } from '../../engine/state/directRead';
+import { changesSettings } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /**
  * Restores every node that is out of service, or only `node`. Call `reconcile` first.

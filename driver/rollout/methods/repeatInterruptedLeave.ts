@@ -1,5 +1,5 @@
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
-import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
+import type { NodeTarget, StepChange } from '@prox-ops/operations/runtime/contract/contract';
 import { runContext, runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';
 import { STEP } from '@prox-ops/operations/runtime/contract/table';
 import { provideHolders } from '@prox-ops/operations/storageSteps/dataDisks';
@@ -55,7 +55,8 @@ export async function repeatLeftSteps(run: Run, change: PlannedNode, tracker: Ph
   const hadDataDisk = state.ofNode(name).some(({ type }) => type === DATA_DISK_TYPE);
   const wantsDataDisk = hadDataDisk && planned.dataDisks.length > 0 && node.host === planned.host;
   const needs = vmNeedsOf(config, planned);
-  await steps.leave(leftSteps, { successor, plannedFate: fate, wantsDataDisk, needs, forgetsTakenId: true });
+  const next = { node: successor, wantsDataDisk, needs };
+  await steps.leave(leftSteps, { action: 'replace', next, plannedFate: fate, forgetsTakenId: true });
 
   // If the VM was deleted without the engine, the state still has its configuration. The next VM must get that again.
   const wasDeletedManually = stage === 'vmGone' && !configuration?.pendingReplacement;
@@ -68,14 +69,9 @@ export async function repeatAllSteps(run: Run, change: PlannedNode): Promise<voi
   const { stack, log, signal } = run;
   const { name, stage, state, identity } = await readStage(stack, change.name);
   if (!identity) return;
-  /** @param successor null: no VM follows. */
-  const leaveAll = async (successor: NodeTarget | null): Promise<void> => {
-    const { ctx, deps = {} } = stepOptions(run, name);
-    const options = {
-      ctx: { ...ctx, successor, plannedFate: plannedFate(change), forgetsTakenId: true as const },
-      deps,
-    };
-    await repeatLeave(await inputsFromState(stack, state, identity), options).catch(
+  const leaveAll = async (successor?: NodeTarget): Promise<void> => {
+    const inputs = await inputsFromState(stack, state, identity);
+    await repeatLeave(inputs, withoutEngine(change, successor), stepOptions(run, name)).catch(
       failAs([StepError], ExitCode.outOfService),
     );
   };
@@ -83,7 +79,7 @@ export async function repeatAllSteps(run: Run, change: PlannedNode): Promise<voi
   if (change.action === 'remove') {
     // The engine runs every step of a node that has them all, and a node without a VM has nothing left to lose.
     const lacksSteps = stage !== 'inService' && state.hasVm(name);
-    if (lacksSteps) await leaveAll(null);
+    if (lacksSteps) await leaveAll();
   } else if (stage === 'vmForgotten') {
     // The engine would create a VM, but not let it join, because no step differs.
     await leaveAll(identity);
@@ -106,14 +102,16 @@ export async function leaveTakenId(run: Run, change: PlannedNode, tracker: Phase
   const proxmox = await proxmoxOf(stack, config);
   if ((await findNodeVm(proxmox, node, ownerIn(state))) || (await proxmox.isIdFree(node.vmId))) return;
   const planned = planCluster(config).nodes.find((one) => one.name === name);
-  const { ctx, deps = {} } = stepOptions(run, name, tracker);
-  const successor = planned ? targetOf(planned) : null;
-  await repeatLeave(await inputsFromState(stack, state, node), {
-    ctx: { ...ctx, successor, plannedFate: plannedFate(change), forgetsTakenId: true },
-    deps,
-  });
+  const inputs = await inputsFromState(stack, state, node);
+  await repeatLeave(inputs, withoutEngine(change, planned && targetOf(planned)), stepOptions(run, name, tracker));
   await recordLeft(stack, name, { report: log.reconciled });
   await reconcile({ stack, log });
+}
+
+/** For leave steps that the driver runs in place of the engine. @param successor undefined: no VM follows. */
+function withoutEngine(change: PlannedNode, successor: NodeTarget | undefined): StepChange {
+  if (!successor) return { action: 'remove', forgetsTakenId: true };
+  return { action: 'replace', next: { node: successor }, plannedFate: plannedFate(change), forgetsTakenId: true };
 }
 
 /** The leave steps need the holders that an update would create before them: for a further disk, and for one that the VM owns. */

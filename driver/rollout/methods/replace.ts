@@ -2,7 +2,7 @@ import type { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { discardNewVm } from '@prox-ops/operations/lifecycle/withoutApi';
 import { cordonIfRegistered } from '@prox-ops/operations/node/cordon';
-import { replacesVm } from '@prox-ops/operations/preflight/action';
+import { replacesVm } from '@prox-ops/operations/runtime/contract/nodeChange';
 import type { NodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
 import { STOPPED } from '@prox-ops/operations/procedure/changeNodes';
 import type { ChangeProgress } from '@prox-ops/operations/procedure/recovery';
@@ -97,7 +97,8 @@ export class Replacement extends Restorable {
     const fate = recordedCustody(steps.inputs.node) === 'held' ? plannedFate(this.node) : undefined;
     if (fate === 'follows') await provideMissingHolders(steps, state, planned);
     await steps.leave(due, {
-      wantsNewVm: this.node.forced !== undefined,
+      action: 'replace',
+      isRequested: this.node.forced !== undefined,
       forgetsTakenId: true,
       ...(fate && { plannedFate: fate }),
     });
@@ -185,7 +186,7 @@ export class Replacement extends Restorable {
     const { config, planned, inputs } = await nodeInputs(this.run.stack, this.name);
     const needs = vmNeedsOf(config, planned);
     await this.stepsWith(inputs).withoutLease('roll back', (step) =>
-      discardNewVm({ ...step, ctx: { ...step.ctx, needs } }),
+      discardNewVm({ ...step, ctx: { ...step.ctx, change: { action: 'replace', next: { node: step.node, needs } } } }),
     );
   }
 

@@ -22,6 +22,7 @@ import { expectWithin, type Step } from '../step/step.js';
 import type { BootNeed } from '../runtime/contract/contract.js';
 import { ClusterView } from '../cluster/view.js';
 import { tryRead } from '../runtime/read.js';
+import { effectsOf, isDrained } from '../runtime/contract/nodeChange.js';
 
 const refusal = refusalsAbout('reachability');
 
@@ -83,8 +84,10 @@ export async function waitForBootServices(step: Step): Promise<void> {
 /** The needs of the node's next boot that have no server outside the cluster. */
 async function servedByCluster({ node, settings, ctx }: Step, view: ClusterView): Promise<OwnNeed[]> {
   // Only the plan knows whether a machine that keeps its disk needs other images.
-  const needs = bootNeedsOf(node.name, settings, ctx.keepsVm === true).filter(({ hasFallback }) => !hasFallback);
-  if (needs.length === 0 || ctx.keepsRunning) return [];
+  const needs = bootNeedsOf(node.name, settings, effectsOf(ctx.change).vm === 'kept').filter(
+    ({ hasFallback }) => !hasFallback,
+  );
+  if (needs.length === 0 || !isDrained(ctx.change)) return [];
   const [nodes, pods, exposed] = await Promise.all([
     view.nodes(),
     view.pods(),

@@ -13,8 +13,7 @@ import type { Step, StepDeps, StepInputs } from '../step/step.js';
 import { recoverEtcd, type Recovery } from './recoverEtcd.js';
 import { recordProgress } from '../lease/rolloutLease.js';
 import { takeEtcdSnapshot } from './snapshot.js';
-import { changeOf, runnerOf } from '../preflight/ownChange.js';
-import { spareFindings } from '../preflight/rules/etcd/etcdSpare.js';
+import { spareFindings, runnerOf } from '../preflight/rules/etcd/etcdSpare.js';
 import { FIX } from '../runtime/findings/remedy.js';
 import { runContext } from '../runtime/contract/runContext.js';
 
@@ -44,7 +43,7 @@ export function snapshotForNextVm({ node, access, settings }: Names): string {
 
 /** @throws Refusal, see `spareFindings`. */
 export function assertEtcdCanSpare(step: Step, view: EtcdView, member: EtcdMember | undefined): void {
-  refuseBlockers(spareFindings(view, member, changeOf(step), runnerOf(step)));
+  refuseBlockers(spareFindings(view, member, { ...step.node, ...step.ctx.change }, runnerOf(step)));
 }
 
 /**

@@ -13,6 +13,7 @@ import { plannedVmOrFreeId } from '../vm/plannedVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { type LeavingNode, NODE_RULES } from './nodeRules.js';
 import { ClusterView } from '../cluster/view.js';
+import { isDrained } from '../runtime/contract/nodeChange.js';
 
 /**
  * The first step of a node: waits for what passes, asks the rules, and records what must be true again after its return.
@@ -22,7 +23,7 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
   const { ctx } = step;
   // First, because these may take long: everything else must be true right before the drain.
   if (lease.wasInService) await recordNamePaths(step);
-  if (!ctx.keepsRunning) await waitForVmLock(step);
+  if (isDrained(ctx.change)) await waitForVmLock(step);
   if (lease.wasInService) await ownChecksBefore(step);
   const failedFlux = await waitForFlux(step, lease);
 

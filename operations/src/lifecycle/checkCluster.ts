@@ -6,7 +6,7 @@ import { causesOf } from '../diagnosis/causes.js';
 import { readListedFacts } from '../diagnosis/readFacts.js';
 import { type HeldLease, otherMembersOut } from '../lease/rolloutLease.js';
 import { causesIn } from '../preflight/causes.js';
-import { changeOf, runnerOf } from '../preflight/ownChange.js';
+import { runnerOf } from '../preflight/rules/etcd/etcdSpare.js';
 import { preconditions } from '../preflight/preconditions.js';
 import type { NodeChange } from '../preflight/request.js';
 import { fewerHostsFindings } from '../preflight/rules/storage/fewerHosts.js';
@@ -14,7 +14,7 @@ import { emptyDirLosses } from '../preflight/rules/storage/lostEmptyDirs.js';
 import { takeClusterSnapshot } from '../preflight/snapshot.js';
 import { refusalsAbout, refuseBlockers } from '../runtime/findings/refusal.js';
 import { refuseLosses } from '../runtime/findings/loss.js';
-import type { Step } from '../step/step.js';
+import { type Step, successorOf } from '../step/step.js';
 import type { StorageSystem } from '../storage/backend.js';
 import { alwaysEvacuates } from '../storageSteps/keptStorage.js';
 import { stepKeepsDisk } from '../storageSteps/stepFate.js';
@@ -22,6 +22,7 @@ import { storageIn } from '../storageSteps/stepStorage.js';
 import { refuseLastCopies } from '../storageSteps/storageGuard.js';
 import type { ClusterView } from '../cluster/view.js';
 import { readNodeHosts } from '../vm/nodeHosts.js';
+import { isDrained, deletesVm } from '../runtime/contract/nodeChange.js';
 
 const refusal = refusalsAbout('reachability');
 
@@ -60,11 +61,11 @@ export async function checkCluster(
     health: wasInService ? health : undefined,
   };
   // A resumed update of Kubernetes takes no copy away, and its configuration may be the cure.
-  const staysInPlace = progress.keeps !== undefined || ctx.keepsRunning === true;
+  const staysInPlace = progress.keeps !== undefined || !isDrained(ctx.change);
   const begun = progress.evacuated === true || (staysInPlace && !wasInService);
   const keeps = ({ evacuation }: StorageSystem): boolean =>
     stepKeepsDisk(step) && !(evacuation && alwaysEvacuates(step));
-  const intent = { changes: [changeOf(step)], settings, runner: runnerOf(step), keeps, away, begun };
+  const intent = { changes: [{ ...step.node, ...ctx.change }], settings, runner: runnerOf(step), keeps, away, begun };
   const found = preconditions(facts, intent);
   if (found.some(({ severity, brokenNode }) => severity === 'blocker' && brokenNode !== undefined)) {
     // Proxmox and the machines know why other nodes are broken.
@@ -72,9 +73,10 @@ export async function checkCluster(
     refuseBlockers(preconditions({ ...facts, causes }, intent));
   }
   refuseBlockers(found);
-  if (!ctx.keepsVm) await refuseLastCopies(step, storage);
+  if (deletesVm(ctx.change)) await refuseLastCopies(step, storage);
   const own = nodes.find(({ metadata }) => metadata.name === step.node.name);
-  if (wasInService && !ctx.keepsRunning) refuseLosses(emptyDirLosses(own, storage.cluster.pods, settings), settings);
+  if (wasInService && isDrained(ctx.change))
+    refuseLosses(emptyDirLosses(own, storage.cluster.pods, settings), settings);
 }
 
 /**
@@ -92,7 +94,7 @@ function leftForGood(address: string, view: EtcdView, nodes: Node[]): boolean {
  */
 export async function refuseCopiesOnOneHost(step: Step, { view }: { view: ClusterView }): Promise<void> {
   const { session, node, settings, ctx, inputs } = step;
-  const { successor = node } = ctx;
+  const { action } = ctx.change;
   if (!runnerOf(step).isDirect) return;
   const volumes = (await storageIn(step, view)).systems.flatMap((system) => system.volumes?.() ?? []);
   if (!volumes.some(({ copies }) => copies.length > 1 && copies.some((copy) => copy.node === node.name))) return;
@@ -105,10 +107,10 @@ export async function refuseCopiesOnOneHost(step: Step, { view }: { view: Cluste
   const names = snapshot.kubernetes.value.nodes.map(({ metadata }) => metadata.name);
   const before = inputs.access.proxmoxEndpoint === '' ? new Map() : await readNodeHosts(session, names);
   const after = new Map(before);
-  if (successor) after.set(node.name, { host: successor.host });
+  if (action === 'replace') after.set(node.name, { host: successorOf(step).host });
   const change: NodeChange = {
     ...node,
-    action: successor ? 'replace' : 'remove',
+    action,
     ...(stepKeepsDisk(step) && { dataDisk: { custody: 'held', change: 'replace' } }),
     ...(settings.alwaysEvacuate && { alwaysEvacuates: true }),
     hardware: { cores: 0, memory: 0, disks: [], bridges: [] },

@@ -20,6 +20,7 @@ import { documentsOf } from '../talosForm/documents.js';
 import { byHardwareAddress } from '../talosForm/mainDocument.js';
 import { changesWithStaged, isSetByProxOps, lossIn, type ValueChange } from '../talosForm/valueChanges.js';
 import { isAcceptedMissing, subjectOn } from '../workloads/accepted.js';
+import { nextVmOf } from '../runtime/contract/nodeChange.js';
 
 const refusal = refusalsAbout('node');
 
@@ -31,7 +32,7 @@ const refusal = refusalsAbout('node');
  */
 export async function checkDirectReplacement(step: Step, { view }: { view: ClusterView }): Promise<void> {
   const { node, settings, ctx, inputs } = step;
-  const { nextMachine: next, appliedDigest } = ctx;
+  const { machine: next, appliedDigest } = nextVmOf(ctx.change) ?? {};
   if (!next) return;
   refuseBlockers(await releaseFindings(view, node, next, settings, 'replace'));
   const live = await unlessDown(askedMachineOfStep(step), 'which settings would be lost', () => readLive(step));

@@ -2,7 +2,7 @@ import { findNodeVm } from '../deletion/nodeVm.js';
 import { nodePath } from '../node/cordon.js';
 import { readLeaseRecord } from '../lease/leaseRecord.js';
 import { connect, type Session } from '../clients/session.js';
-import type { LifecycleInputs } from '../runtime/contract/contract.js';
+import type { LifecycleInputs, StepChange } from '../runtime/contract/contract.js';
 import type { InPlaceOptions } from './nodeSteps.js';
 import { stepsOf } from '../runtime/contract/table.js';
 import { type Environment, isOfARun, runContext } from '../runtime/contract/runContext.js';
@@ -105,11 +105,11 @@ export async function refuseDeletedVm(
   );
 }
 
-/**
- * Repeats all leave steps of a node, which is removed for good unless `ctx.successor` is set.
- * @throws StepError; then its VM must not be touched.
- */
-export async function repeatLeave(inputs: StepInputs, { ctx, deps }: InPlaceOptions): Promise<void> {
-  for (const step of stepsOf(inputs.node.role))
-    await leave(step, inputs, { successor: null, ...ctx }, { ...OWN_RUN, ...deps });
+/** Repeats all leave steps of a node. @throws StepError; then its VM must not be touched. */
+export async function repeatLeave(
+  inputs: StepInputs,
+  change: StepChange,
+  { ctx, deps }: InPlaceOptions,
+): Promise<void> {
+  for (const step of stepsOf(inputs.node.role)) await leave(step, inputs, { ...ctx, change }, { ...OWN_RUN, ...deps });
 }

@@ -5,7 +5,7 @@ import { refuseUnbootable } from '../drain/bootServices.js';
 import type { HeldLease } from '../lease/rolloutLease.js';
 import { refuseFailingBoot } from '../node/bootGuard.js';
 import { refuseOtherMachineAtAddress } from '../node/ownMachine.js';
-import { replacesVm } from '../preflight/action.js';
+import { effectsOf, deletesVm } from '../runtime/contract/nodeChange.js';
 import { haManagerFindings } from '../preflight/rules/proxmox/haManager.js';
 import { cephBeforeHostDrain, refuseWeakCeph } from '../preflight/rules/storage/hostCeph.js';
 import { refuseLostDevices } from '../preflight/rules/proxmox/lostSettings.js';
@@ -47,8 +47,8 @@ interface NodeRule {
   beforeRun?: PreflightRule<(request: PreflightRequest, proxmox: Proxmox) => Promise<Finding[]>>;
 }
 
-const deletesVm = ({ hasVm, ctx }: LeavingNode): boolean => hasVm && !ctx.keepsVm;
-const restartsVm = ({ hasVm, ctx }: LeavingNode): boolean => hasVm && (ctx.stopsVm === true || ctx.host !== undefined);
+const losesVm = ({ hasVm, ctx }: LeavingNode): boolean => hasVm && deletesVm(ctx.change);
+const restartsVm = ({ hasVm, ctx }: LeavingNode): boolean => hasVm && effectsOf(ctx.change).boot === 'power cycle';
 
 /**
  * The first rule that refuses ends the step. Those about the VM come first: after the drain, its deletion could fail, or hit
@@ -56,11 +56,11 @@ const restartsVm = ({ hasVm, ctx }: LeavingNode): boolean => hasVm && (ctx.stops
  */
 export const NODE_RULES: NodeRule[] = [
   { beforeNode: ({ hasVm }) => hasVm, refuse: refuseOtherMachineAtAddress },
-  { beforeNode: deletesVm, refuse: refuseProtectedVm },
-  { beforeNode: deletesVm, refuse: checkDataDisk },
-  { beforeNode: deletesVm, refuse: refuseLostContents },
+  { beforeNode: losesVm, refuse: refuseProtectedVm },
+  { beforeNode: losesVm, refuse: checkDataDisk },
+  { beforeNode: losesVm, refuse: refuseLostContents },
   {
-    beforeNode: deletesVm,
+    beforeNode: losesVm,
     refuse: async (step) => {
       await refuseImpossibleVm(step);
     },
@@ -78,29 +78,29 @@ export const NODE_RULES: NodeRule[] = [
   { beforeNode: restartsVm, refuse: refuseUnstartableVm },
   // The HA manager may die hours into a rollout, and the drained node would then wait for it.
   {
-    beforeNode: (node) => deletesVm(node) || restartsVm(node),
+    beforeNode: (node) => losesVm(node) || restartsVm(node),
     refuse: async ({ session, node }) => refuseBlockers(await haManagerFindings(session.proxmox, [node])),
     beforeRun: {
-      concerns: (change) => !change.metal && (replacesVm(change) || ['remove', 'restart'].includes(change.action)),
+      concerns: (change) => !change.metal && (deletesVm(change) || effectsOf(change).boot === 'power cycle'),
       passedBy: ['unfinished node'],
       find: ({ changes }, proxmox) => haManagerFindings(proxmox, changes),
     },
   },
   // The last check before the deletion would refuse it only after the node has left etcd.
   {
-    beforeNode: ({ ctx, lease }) => !ctx.keepsVm && lease.wasInService,
+    beforeNode: ({ ctx, lease }) => deletesVm(ctx.change) && lease.wasInService,
     refuse: async (step, { view, hasVm }) => refuseOtherMachine(step, await view.node(step.node.name), hasVm),
   },
   {
     beforeNode: ({ hasVm, lease }) => hasVm && lease.wasInService,
     refuse: async (step, { view }) => refuseLostDevices(step, await view.nodes()),
   },
-  { beforeNode: (node) => deletesVm(node) && node.lease.wasInService, refuse: checkDirectReplacement },
+  { beforeNode: (node) => losesVm(node) && node.lease.wasInService, refuse: checkDirectReplacement },
   {
     beforeNode: () => true,
     refuse: (step, { lease, view, health }) => checkCluster(step, lease, view, health),
   },
-  { beforeNode: ({ ctx, lease }) => !ctx.keepsVm && lease.wasInService, refuse: refuseCopiesOnOneHost },
+  { beforeNode: ({ ctx, lease }) => deletesVm(ctx.change) && lease.wasInService, refuse: refuseCopiesOnOneHost },
   // It finds nothing in a direct `pulumi up`, because only the driver passes on what a boot needs.
   { beforeNode: ({ lease }) => lease.wasInService, refuse: refuseUnbootable },
   { beforeNode: ({ lease }) => lease.wasInService, refuse: checkNextBoot },
@@ -108,10 +108,13 @@ export const NODE_RULES: NodeRule[] = [
 
 /** A node that is not Ready may not answer, and must not keep its host from being drained. */
 async function checkNextBoot(step: Step, { view }: LeavingNode): Promise<void> {
-  const { node, ctx } = step;
-  if (ctx.keepsRunning || ctx.nextConfiguration === null) return;
+  const { node } = step;
+  const { change } = step.ctx;
+  const { vm, boot } = effectsOf(change);
+  if (boot === 'none') return;
   const own = await view.node(node.name);
   if (!own || !holds(own, 'Ready')) return;
-  if (ctx.keepsVm) await refuseFailingBoot(step, 'all disks', ctx.nextConfiguration);
+  const configuration = change.action === 'reboot' ? change.newSettings?.configuration : undefined;
+  if (vm === 'kept') await refuseFailingBoot(step, 'all disks', configuration);
   else if (stepKeepsDisk(step)) await refuseFailingBoot(step, 'data disks');
 }

@@ -1,4 +1,4 @@
-import type { LifecycleStep, StepContext, Watch, WhenPassed } from '../runtime/contract/contract.js';
+import type { LifecycleStep, StepContext, Watch, WhenPassed, StepChange } from '../runtime/contract/contract.js';
 import { OWN_RUN, type Step, type StepDeps, type StepInputs } from '../step/step.js';
 import { continueStep, join, leave, stepWithoutLease } from './steps.js';
 import { entryOf, stepsFor, stepsOf, type InPlacePhase } from '../runtime/contract/table.js';
@@ -38,12 +38,12 @@ export class NodeSteps {
     return { seconds, ...(ctx?.signal && { stop: ctx.signal }) };
   }
 
-  /** Returns early after Ctrl-C. */
-  async leave(steps: LifecycleStep[], ctx: Partial<StepContext> = {}): Promise<void> {
+  /** Returns early after Ctrl-C. @param change default: that of the options. */
+  async leave(steps: LifecycleStep[], change?: StepChange): Promise<void> {
     for (const step of steps)
       if (!this.isStopped)
         await this.phase(entryOf(step).leaving, () =>
-          leave(step, this.inputs, { ...this.options.ctx, ...ctx }, this.deps),
+          leave(step, this.inputs, { ...this.options.ctx, ...(change && { change }) }, this.deps),
         );
   }
 

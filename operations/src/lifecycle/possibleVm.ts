@@ -13,7 +13,7 @@ import { aboutNode } from '../runtime/findings/subject.js';
 import { commandAfter } from '../runtime/findings/ways.js';
 import { tryRead, valueOf } from '../runtime/read.js';
 import { proxOps } from '../runtime/findings/remedy.js';
-import type { Step } from '../step/step.js';
+import { type Step, successorOf } from '../step/step.js';
 import { stepKeepsDisk, userOf } from '../storageSteps/stepFate.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { refuseAbsentDevices } from '../preflight/rules/proxmox/hostDevices.js';
@@ -21,6 +21,7 @@ import type { NodeChange } from '../preflight/request.js';
 import { ask } from '../preflight/rule.js';
 import { PROXMOX_RULES } from '../preflight/rules/rules.js';
 import { templateDiskFindings } from '../preflight/rules/proxmox/template.js';
+import { nextVmOf } from '../runtime/contract/nodeChange.js';
 
 const refusal = refusalsAbout('storage');
 
@@ -34,11 +35,12 @@ export async function refuseImpossibleVm(step: Step): Promise<boolean> {
   const { session, ctx, report } = step;
   const site = await refuseClosedGate(step);
   await refuseAbsentDevices(step);
-  if (!ctx.needs || ctx.successor === null) return false;
-  const { templateVmId, volumes = {} } = ctx.needs;
-  const { name, host } = ctx.successor ?? step.node;
-  const request = { changes: [nextVm(step, ctx.needs)], prepare: [], settings: step.settings };
-  const storages = await withFreeSpace(step, site, host, ctx.needs.storages[0]);
+  const needs = nextVmOf(ctx.change)?.needs;
+  if (!needs) return false;
+  const { templateVmId, volumes = {} } = needs;
+  const { name, host } = successorOf(step);
+  const request = { changes: [nextVm(step, needs)], prepare: [], settings: step.settings };
+  const storages = await withFreeSpace(step, site, host, needs.storages[0]);
   const results = ask(PROXMOX_RULES, request, { site: { ...site, storages }, unfinished: [] });
   refuseBlockers(
     results.flatMap(({ findings }) => findings).filter(({ code }) => code !== 'template-locked'),
@@ -96,8 +98,9 @@ async function withFreeSpace(
 }
 
 /** As `finish`, the rules ask only about the next VM. The steps check the present one and the devices themselves. */
-function nextVm({ node, ctx }: Step, needs: VmNeeds): NodeChange {
-  const { name, role, host, vmId } = ctx.successor ?? node;
+function nextVm(step: Step, needs: VmNeeds): NodeChange {
+  const { node } = step;
+  const { name, role, host, vmId } = successorOf(step);
   const { templateVmId, storages, bridges, pool, cores = 0, systemDisk = 0, mtus = [] } = needs;
   const disks = storages.map((storage, index) => ({ storage, size: index === 0 ? systemDisk : 0 }));
   return {

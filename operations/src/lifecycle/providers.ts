@@ -67,7 +67,7 @@ export function lifecycleProvider(
     delete: (_id, inputs) =>
       withoutTrace(async () => {
         refuseBareDestroy(inputs.access.clusterName, deps?.env, deps?.processes);
-        await leave(step, memory.withCurrentWaivers(inputs), { ...ctx, ...memory.successorOf(inputs.node) }, deps);
+        await leave(step, memory.withCurrentWaivers(inputs), { ...ctx, change: memory.changeFor(inputs.node) }, deps);
         if (step === STEP.NodeReady) memory.pastLastCheck.add(inputs.node.name);
       }),
   });

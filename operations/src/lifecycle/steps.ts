@@ -69,7 +69,8 @@ import type { PollResult } from '../runtime/time/waiting.js';
 import { sentence } from '../runtime/words.js';
 import { refusalsAbout } from '../runtime/findings/refusal.js';
 import { aboutNode } from '../runtime/findings/subject.js';
-import { type HarmfulStep, requirePermitted } from '../step/permitted.js';
+import { requirePermitted } from '../step/permitted.js';
+import { effectsOf } from '../runtime/contract/nodeChange.js';
 
 const refusal = refusalsAbout('health');
 
@@ -144,13 +145,15 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
       `[${inputs.node.name}] ${entryOf(stepName).leaving}: skipped, its VM was deleted and its etcd is saved`,
     );
   await withStepError(entryOf(stepName).leaving, inputs, run, { fix: FIX, or: 'abort' }, async (opened) => {
-    requirePermitted(opened, harmOf(stepName, opened.ctx));
+    const { change } = opened.ctx;
+    requirePermitted(opened, effectsOf(change).harm);
     const step = { ...opened, ...(await readStepCustody(opened)) };
     await assertNotRestored(step);
     const lease = await acquireLease(step);
     let steps = [ACTIONS[lease.wasInService ? STEP.HealthGate : stepName]];
     const act = async (): Promise<void> => {
-      const { wantsNewVm = nodeInRun(step.node.name, step.deps.env).isRequested } = step.ctx;
+      const wantsNewVm =
+        change.action === 'replace' && (change.isRequested ?? nodeInRun(step.node.name, step.deps.env).isRequested);
       if (wantsNewVm && !lease.progress.wantsNewVm) await recordProgress(step, { wantsNewVm });
       await forgetFault(step, lease);
       if (lease.wasInService) steps = await stepsUpTo(step, stepName);
@@ -164,13 +167,6 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
 async function checkThenLeaveEtcd(step: Step): Promise<void> {
   if (step.node.role === 'controlplane' && (await plannedVm(step))) await refuseImpossibleVm(step);
   await leaveEtcd(step);
-}
-
-/** What this leave leads to. Only the first step knows whether a VM that stays will boot. */
-function harmOf(stepName: LifecycleStep, ctx: StepContext): HarmfulStep {
-  if (!ctx.keepsVm) return 'delete';
-  if (ctx.keepsRunning) return 'configure';
-  return stepName === STEP.HealthGate && ctx.nextConfiguration !== null ? 'stop' : 'drain';
 }
 
 /**

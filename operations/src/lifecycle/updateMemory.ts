@@ -1,15 +1,12 @@
 import { omit } from 'es-toolkit/object/omit';
 import { pick } from 'es-toolkit/object/pick';
 import type { RolloutLease } from '../lease/leaseRecord.js';
-import type { NextMachine, NodeTarget, Settings, StepContext } from '../runtime/contract/contract.js';
+import type { NextMachine, NodeTarget, Settings, StepChange, NextVm } from '../runtime/contract/contract.js';
 
 /** What the program describes for the next VM of a node. */
-interface Successor {
-  node: NodeTarget;
+interface Successor extends Pick<NextVm, 'node' | 'devices' | 'needs'> {
   /** Why that VM could not be created. */
   noNewVm?: string | undefined;
-  devices?: StepContext['devices'] | undefined;
-  needs?: StepContext['needs'] | undefined;
 }
 
 /** The settings with which the owner accepts a loss. */
@@ -48,20 +45,18 @@ export class UpdateMemory {
   /** Why the last read of the lease has failed. */
   whyNoLease: string | undefined;
 
-  /** For the leave steps of a node. @throws Error if its VM would be deleted, and the next one could not be created. */
-  successorOf({
-    name,
-    host,
-  }: NodeTarget): Pick<
-    StepContext,
-    'successor' | 'wantsDataDisk' | 'devices' | 'needs' | 'nextMachine' | 'appliedDigest'
-  > {
-    const { node = null, noNewVm, devices, needs } = this.successors.get(name) ?? {};
+  /**
+   * The change for which the engine deletes the steps of a node.
+   * @throws Error if its VM would be deleted, and the next one could not be created.
+   */
+  changeFor({ name, host }: NodeTarget): StepChange {
+    const successor = this.successors.get(name);
+    if (!successor) return { action: 'remove' };
+    const { noNewVm, ...described } = successor;
     if (noNewVm !== undefined) throw new Error(noNewVm);
     const wantsDataDisk = this.dataDiskHosts.get(name) === host;
-    const [nextMachine, appliedDigest] = [this.nextMachines.get(name), this.appliedDigests.get(name)];
-    const ofMachine = nextMachine && { nextMachine, ...(appliedDigest !== undefined && { appliedDigest }) };
-    return { successor: node, wantsDataDisk, ...(devices && { devices }), ...(needs && { needs }), ...ofMachine };
+    const [machine, appliedDigest] = [this.nextMachines.get(name), this.appliedDigests.get(name)];
+    return { action: 'replace', next: { ...described, wantsDataDisk, machine, appliedDigest } };
   }
 
   /** The owner may have added or withdrawn a waiver since the resource was last updated. */

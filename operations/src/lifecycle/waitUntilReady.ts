@@ -237,7 +237,9 @@ class JoiningMachine {
     if (!isUuidOf(node, info.systemUUID)) throw onOtherMachine(node, info.systemUUID);
     // A node that was dead got the out-of-service taint for its drain. That also keeps DaemonSets like LINSTOR's satellite away.
     if (this.isReturning) await removeOutOfServiceTaint(this.step, found);
-    const wanted = this.step.ctx.acceptsAnyKubelet ? undefined : inputs.release?.kubernetes;
+    const { change } = this.step.ctx;
+    // A plain reboot starts the kubelet that is configured. The Node of a kubelet that hung in an update reports the one before.
+    const wanted = change.action === 'reboot' && !change.newSettings ? undefined : inputs.release?.kubernetes;
     if (wanted !== undefined && info.kubeletVersion !== wanted)
       throw refusal('release-does-not-boot', {
         ...aboutNode(this.step.node.name),

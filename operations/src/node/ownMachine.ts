@@ -17,6 +17,7 @@ import { refusalsAbout } from '../runtime/findings/refusal.js';
 import { aboutNode } from '../runtime/findings/subject.js';
 import type { Step } from '../step/step.js';
 import { readNode } from './cordon.js';
+import { deletesVm } from '../runtime/contract/nodeChange.js';
 
 const refusal = refusalsAbout('node');
 
@@ -124,7 +125,7 @@ export async function refuseOtherMachineAtAddress(step: Step): Promise<void> {
   const bootId = reportedBoot(listed);
   const registered = listed?.status?.nodeInfo?.systemUUID?.toLowerCase() ?? '';
   // A replacement has its own refusal for a Node of another machine.
-  if (bootId === undefined || (!step.ctx.keepsVm && !isUuidOf(node, registered)))
+  if (bootId === undefined || (deletesVm(step.ctx.change) && !isUuidOf(node, registered)))
     return forgetProof(session.talos, node);
   try {
     await proveMachine(session.talos, node, bootId);

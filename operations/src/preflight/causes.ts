@@ -4,7 +4,7 @@ import { listedFacts, listedMembers, type Lists, type Member, kubernetesNodeOf }
 import { GATES, type GatedChange, type ChangeRequirement } from '../diagnosis/gates.js';
 import { isBroken } from '../cluster/nodes.js';
 import { valueOf } from '../runtime/read.js';
-import { getsNewVm, isDrained, keepsVm, replacesVm, type WithAction } from './action.js';
+import { getsNewVm, isDrained, replacesVm, type WithAction, effectsOf } from '../runtime/contract/nodeChange.js';
 import type { NodeChange, PreflightRequest } from './request.js';
 
 /* What the gates get from a preflight: the causes, and what each change needs. */
@@ -61,14 +61,16 @@ export function gatedChanges(
     };
   });
   // Updates without a drain, like a new tag, come last. So one that cannot be made must not keep another node from its new VM.
-  const last = changes.every(keepsVm) ? updates.filter(({ name }) => !unfinished.includes(name)) : [];
+  const last = changes.every((one) => effectsOf(one).vm === 'kept')
+    ? updates.filter(({ name }) => !unfinished.includes(name))
+    : [];
   return [...ofNodes, ...last.map((update): GatedChange => ({ ...update, does: 'apply' }))];
 }
 
 export function gatedAction(change: WithAction): NonNullable<GatedChange['does']> {
   const { action } = change;
   if (action === 'apply' || action === 'kubernetes' || action === 'add' || action === 'remove') return action;
-  return keepsVm(change) ? 'drain' : 'replace';
+  return effectsOf(change).vm === 'kept' ? 'drain' : 'replace';
 }
 
 function needsOf(change: NodeChange): ChangeRequirement[] {
@@ -76,12 +78,12 @@ function needsOf(change: NodeChange): ChangeRequirement[] {
   if (change.ignoresStackFile) return [];
   const needs: Record<ChangeRequirement, boolean> = {
     host: isDrained(change),
-    vm: keepsVm(change),
+    vm: effectsOf(change).vm === 'kept',
     // Other hardware may be what lets its VM start.
-    machine: keepsVm(change) && !change.keepsConfiguration,
+    machine: effectsOf(change).vm === 'kept' && !change.keepsConfiguration,
     'vm start': change.action === 'restart',
     outside: change.keepsSettings === true && change.action !== 'remove' && isDrained(change),
-    'same node': keepsVm(change) && change.action !== 'apply',
+    'same node': effectsOf(change).vm === 'kept' && change.action !== 'apply',
     'same address': change.action !== 'remove' && (change.vmAddress ?? change.address) === change.address,
     deletion: replacesVm(change) && !change.metal,
     'new vm': getsNewVm(change) && !change.metal,

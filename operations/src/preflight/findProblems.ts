@@ -8,7 +8,7 @@ import { realProcesses, type Processes } from '../runtime/processes/processes.js
 import { valueOf } from '../runtime/read.js';
 import { Scene } from '../scheduler/scene.js';
 import type { ReplicasToMove } from '../storage/backend.js';
-import { leavesService, waitsForCluster } from './action.js';
+import { leavesService, waitsForCluster } from '../runtime/contract/nodeChange.js';
 import { causesIn, gatedChanges } from './causes.js';
 import { temporaryHost } from './rules/etcd/etcdSpare.js';
 import { movedReplicas, storageOfNode, systemsOf, type NodeStorage } from './rules/storage/nodeStorage.js';

@@ -1,6 +1,6 @@
 import type { Command, ChangeRequirement } from '../diagnosis/gates.js';
-import type { NodeTarget, Settings } from '../runtime/contract/contract.js';
-import type { WithAction, KubernetesPart } from './action.js';
+import type { NodeTarget, Settings, NextVm } from '../runtime/contract/contract.js';
+import type { WithAction, KubernetesPart } from '../runtime/contract/nodeChange.js';
 import type { PlannedDisk } from '../runtime/contract/diskTerms.js';
 
 /** The planned change of one node. */
@@ -65,7 +65,7 @@ export interface NodeChange extends WithAction {
 
 /** What rules need of a node's change, so that both a plan and a step can ask them. */
 export type ChangeForRules = Pick<NodeChange, 'name' | 'role' | 'address' | 'vmAddress' | 'etcdAddresses' | 'action'> &
-  Pick<NodeTarget, 'satellite'>;
+  Pick<NodeTarget, 'satellite'> & { next?: NextVm };
 
 /** A template or image that is created before the first replacement. */
 export interface PreparedTemplate {

@@ -3,7 +3,7 @@ import type { Finding } from '../runtime/findings/finding.js';
 import type { Processes } from '../runtime/processes/processes.js';
 import { valueOf } from '../runtime/read.js';
 import { person, withText } from '../runtime/findings/ways.js';
-import { waitsForCluster } from './action.js';
+import { waitsForCluster } from '../runtime/contract/nodeChange.js';
 import { isHeld } from './rules/cluster/lease.js';
 import type { NodeChange, PreflightCommand, PreflightRequest } from './request.js';
 import type { RuleResult } from './rule.js';

@@ -22,6 +22,7 @@ import { isStopping } from '../runtime/processes/stopNote.js';
 import { until, type WaitRequest, type WaitTimeout, type Watcher } from '../runtime/time/waiting.js';
 import { ended } from '../runtime/words.js';
 import type { CustodyKind } from '../runtime/contract/diskTerms.js';
+import { nextVmOf } from '../runtime/contract/nodeChange.js';
 
 const refusal = refusalsAbout('node');
 
@@ -121,6 +122,11 @@ export async function openStep(
   return { name, inputs, node, settings, session, ctx, deps, report, redact };
 }
 
+/** The node with its next VM. If the step knows of none, the node as it is. */
+export function successorOf({ node, ctx }: Step): NodeTarget {
+  return nextVmOf(ctx.change)?.node ?? node;
+}
+
 /** @param members see `RunContext.controlPlanes`. The step's own node counts with the address that it has in the step. */
 export function withControlPlanes<T extends StepInputs>(inputs: T, members: Record<string, string> = {}): T {
   const { name, role, address } = inputs.node;
@@ -143,6 +149,7 @@ function context(given: Partial<StepContext>, deps: StepDeps): StepContext {
     ...(!given.report && { reportDetail: realReport }),
     // One for each step: its waits add listeners, which stay when the step is abandoned.
     signal: new AbortController().signal,
+    change: { action: 'replace' },
     ...given,
   };
 }

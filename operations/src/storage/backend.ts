@@ -9,6 +9,7 @@ import { sentence } from '../runtime/words.js';
 import type { RemainingWork } from '../runtime/time/waiting.js';
 import type { LinstorView } from '../systems/linstor/placement.js';
 import type { ClusterObjects, Identity } from '../workloads/objects.js';
+import type { WithAction } from '../runtime/contract/nodeChange.js';
 
 /** Where data is on its node: in a directory, on a separate device (a volume group, a whole disk), or not known. */
 export type DataLocation = { path: string } | 'device' | 'unknown';
@@ -47,8 +48,7 @@ export interface LastCopy extends Identity {
 }
 
 /** How a node leaves. */
-export interface Departure {
-  keepsVm: boolean;
+export interface Departure extends WithAction {
   /** The node returns with the data on its data disk: see `isKeptFate`. */
   isDiskKept: boolean;
   /** Its next VM gets the disk on another host, although no check counts on that. */

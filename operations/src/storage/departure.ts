@@ -10,9 +10,12 @@ import type {
 import { isOnDataDisk, mayBeOnDataDisk, type KeptPlaces } from './dataDisk.js';
 import { type AcceptanceSettings, isLossAccepted, missingConsent } from './acceptance.js';
 import { person, withText } from '../runtime/findings/ways.js';
+import { effectsOf } from '../runtime/contract/nodeChange.js';
 
-export function departureOf(way: Omit<Departure, 'deletes'>, kept: KeptPlaces): Departure {
-  return { ...way, deletes: (place) => !way.keepsVm && !(way.isDiskKept && isOnDataDisk(place, kept)) };
+export function departureOf(way: Omit<Departure, 'deletes' | 'returns'>, kept: KeptPlaces): Departure {
+  const { vm, service } = effectsOf(way);
+  const deletes: Departure['deletes'] = (place) => vm !== 'kept' && !(way.isDiskKept && isOnDataDisk(place, kept));
+  return { ...way, returns: service !== 'ends', deletes };
 }
 
 interface Circumstances {

@@ -18,7 +18,7 @@ import { onError } from '../runtime/errors.js';
 import { refusalsAbout, refuseBlockers, Refusal } from '../runtime/findings/refusal.js';
 import { aboutVm, aboutNode } from '../runtime/findings/subject.js';
 import { notResponding, type PollResult, type WaitTimeout } from '../runtime/time/waiting.js';
-import { waitFor, type Step } from '../step/step.js';
+import { waitFor, type Step, successorOf } from '../step/step.js';
 import { unopenableVolumes } from '../dataDisk/keys.js';
 import { describeMissing, missingVolumes, mountPointOf, type SeenDisk } from '../storage/dataDisk.js';
 import { readNode } from '../node/cordon.js';
@@ -31,6 +31,7 @@ import { named, ended } from '../runtime/words.js';
 import { askedMachineOfStep, unlessDown } from '../node/unlessDown.js';
 import { recordedCustody } from '../dataDisk/custody.js';
 import { provideDataDisk } from '../dataDisk/provide.js';
+import { nextVmOf } from '../runtime/contract/nodeChange.js';
 
 const refusal = refusalsAbout('storage');
 
@@ -60,7 +61,8 @@ export async function checkDataDisk(step: Step): Promise<void> {
   await checkKeys(step);
   if (stepKeepsDisk(step)) for (const disk of eachDisk(userOf(step))) await checkHandOver(writer, disk);
   // The driver drains the members of a batch before the engine has decided about their disks.
-  else if (step.ctx.successor === undefined) await refuseDetachedDisks(writer, userOf(step));
+  else if (step.ctx.change.action === 'replace' && !step.ctx.change.next)
+    await refuseDetachedDisks(writer, userOf(step));
   else await refuseLostDisks(step);
 }
 
@@ -69,11 +71,11 @@ export async function checkDataDisk(step: Step): Promise<void> {
  * @throws Refusal if the next machine could not open a volume on the data disk.
  */
 export async function checkKeys(step: Step): Promise<void> {
-  const { node, ctx } = step;
+  const { node } = step;
   if (!stepKeepsDisk(step)) return;
   const read = (): Promise<TalosVolume[]> => step.session.talos.volumes(node.address);
   const volumes = (await unlessDown(askedMachineOfStep(step), 'how its data disk is encrypted', read)) ?? [];
-  const hasNewUuid = (ctx.successor ?? node).uuid !== node.uuid;
+  const hasNewUuid = successorOf(step).uuid !== node.uuid;
   refuseBlockers(unopenableVolumes(node.name, volumes, hasNewUuid), { next: 'resume' });
 }
 
@@ -102,7 +104,8 @@ async function refuseLostDisks(step: Step): Promise<void> {
   const { writer } = step.session.proxmox;
   await refuseDetachedDisks(writer, userOf(step));
   await checkSaving(writer, userOf(step, step.node));
-  if (step.ctx.wantsDataDisk) for (const disk of eachDisk(userOf(step))) await refuseOwnedDisk(writer, disk);
+  if (nextVmOf(step.ctx.change)?.wantsDataDisk)
+    for (const disk of eachDisk(userOf(step))) await refuseOwnedDisk(writer, disk);
 }
 
 /** Call while the VM is off for a restart. A disk that cannot go to its holder stays as it is: the node must return. */

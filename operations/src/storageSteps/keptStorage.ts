@@ -6,7 +6,7 @@ import type { PollResult } from '../runtime/time/waiting.js';
 import type { Departure, StorageObstacle, Rebuild, StorageSystem } from '../storage/backend.js';
 import { readKeptPlaces, staysOnDataDisk, unconfirmedPlaces, type KeptPlaces } from '../storage/dataDisk.js';
 import { departureOf, obstaclesToLeaving } from '../storage/departure.js';
-import { waitFor, type Step } from '../step/step.js';
+import { waitFor, type Step, successorOf } from '../step/step.js';
 import { readNode } from '../node/cordon.js';
 import { otherMembersOut, recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { holdSettings, keepHolding } from './storageSettings.js';
@@ -18,6 +18,7 @@ import { aboutNode } from '../runtime/findings/subject.js';
 import { askedMachineOfStep, unlessDown } from '../node/unlessDown.js';
 import { readStepFate, stepKeepsDisk } from './stepFate.js';
 import { isKeptFate } from '../dataDisk/fate.js';
+import { effectsOf, isDrained } from '../runtime/contract/nodeChange.js';
 
 const refusal = refusalsAbout('storage');
 
@@ -40,7 +41,7 @@ export async function keptPlacesOf(step: Step): Promise<KeptPlaces> {
   if (progress.dataDisk) return { ...unconfirmedPlaces(step.settings), ...progress.dataDisk };
   const { talos } = step.session;
   // Not the contents of a disk that the next VM gives up: its join would wait for them.
-  const { dataSlots } = step.ctx.successor ?? step.node;
+  const { dataSlots } = successorOf(step);
   const answer = await unlessDown(askedMachineOfStep(step), 'what is on its data disk', () =>
     Promise.all([readKeptPlaces(talos, step.node.address), talos.dataDiskContents(step.node.address, dataSlots)]),
   );
@@ -56,7 +57,7 @@ export async function keptPlacesOf(step: Step): Promise<KeptPlaces> {
 
 /** Not for a node that keeps running, and not for a whole host: the other hosts may have no room for its copies. */
 export function alwaysEvacuates({ settings, ctx }: Step): boolean {
-  return settings.alwaysEvacuate === true && ctx.host === undefined && ctx.keepsRunning !== true;
+  return settings.alwaysEvacuate === true && ctx.host === undefined && isDrained(ctx.change);
 }
 
 /**
@@ -72,7 +73,7 @@ export async function keptSystems(step: Step, again = false): Promise<string[]> 
   const keeps = systems
     .filter(({ evacuation }) => !(evacuation && (progress.evacuated || alwaysEvacuates(step))))
     // An in-place change keeps all disks.
-    .filter((system) => step.ctx.keepsVm === true || staysOnDataDisk(system, name, places))
+    .filter((system) => effectsOf(step.ctx.change).vm === 'kept' || staysOnDataDisk(system, name, places))
     .map((system) => system.name);
   await recordProgress(step, { keeps });
   for (const system of systems.filter((one) => keeps.includes(one.name) && one.copies(name).length > 0))
@@ -94,7 +95,9 @@ export async function prepareAbsence(step: Step, waits: boolean): Promise<void> 
   if (!stepKeepsDisk(step)) await forgetDataDisk(step);
   const departure = await departureOfStep(step);
   const systems =
-    waits && !step.ctx.keepsRunning ? await waitUntilItMayLeave(step, departure) : (await trustedStorage(step)).systems;
+    waits && isDrained(step.ctx.change)
+      ? await waitUntilItMayLeave(step, departure)
+      : (await trustedStorage(step)).systems;
   const keeps = await keptSystems(step, true);
   await holdSettings(
     step,
@@ -121,13 +124,11 @@ export async function waitUntilDispensable(step: Step, drained: boolean): Promis
 }
 
 async function departureOfStep(step: Step): Promise<Departure> {
-  const { ctx } = step;
   const fate = await readStepFate(step);
   const way = {
-    keepsVm: ctx.keepsVm === true,
+    action: step.ctx.change.action,
     isDiskKept: isKeptFate(fate),
     isDiskReattached: fate === 'reattached',
-    returns: ctx.successor !== null,
   };
   return departureOf(way, way.isDiskKept ? await keptPlacesOf(step) : { paths: [] });
 }

@@ -33,7 +33,7 @@ export async function writeNotes(api: Pick<ProxmoxWriter, 'call'>, vm: GuestPlac
 
 /** Call right before the VM is deleted. A new VM that is rolled back may not have the notes yet, so those in the lease stay. */
 export async function saveNotes(step: Step): Promise<void> {
-  if (step.ctx.successor === null) return;
+  if (step.ctx.change.action === 'remove') return;
   const notes = ownersNotes(await readDescription(step));
   if (notes !== '') await recordProgress(step, { notes: encrypt(notes, step.inputs.access.owner) });
 }

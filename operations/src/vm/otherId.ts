@@ -6,7 +6,8 @@ import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { messageOf, onError } from '../runtime/errors.js';
 import { LEFT_TO_DO } from '../runtime/findings/leftToDo.js';
 import { refusalsAbout } from '../runtime/findings/refusal.js';
-import type { Step } from '../step/step.js';
+import { type Step, successorOf } from '../step/step.js';
+import { deletesVm } from '../runtime/contract/nodeChange.js';
 
 /*
  * Backup jobs and HA rules name a VM by its id. While a node changes its id, its jobs name both, because the change may
@@ -20,8 +21,8 @@ import type { Step } from '../step/step.js';
  */
 export async function announceNextId(step: Step, isLastChance = false): Promise<void> {
   const { node, ctx, session } = step;
-  const next = ctx.successor?.vmId ?? node.vmId;
-  if (node.metal || ctx.keepsVm || (next === node.vmId && !isLastChance)) return;
+  const next = successorOf(step).vmId;
+  if (node.metal || !deletesVm(ctx.change) || (next === node.vmId && !isLastChance)) return;
   const { vmIds: earlier = [] } = (await requireLease(step)).progress;
   const vmIds = [...new Set([...earlier, node.vmId, next])];
   if (vmIds.length > earlier.length) await recordProgress(step, { vmIds });

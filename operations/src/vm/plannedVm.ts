@@ -50,7 +50,7 @@ export async function plannedVm(step: Step): Promise<boolean> {
 export async function plannedVmOrFreeId(step: Step): Promise<boolean> {
   const { node, ctx, session } = step;
   if (await plannedVm(step)) return true;
-  const stranger = node.metal || ctx.forgetsTakenId ? undefined : await session.proxmox.vm(node.vmId);
+  const stranger = node.metal || 'forgetsTakenId' in ctx.change ? undefined : await session.proxmox.vm(node.vmId);
   if (!stranger) return false;
   throw otherMachine(step, stranger);
 }

@@ -44,9 +44,9 @@ describe('a rollout with own images', () => {
     const target = targetOf(planCluster(config).first);
     const memory = new UpdateMemory();
     memory.successors.set(target.name, { node: target, noNewVm: 'c1 cannot get a new VM.' });
-    assert.throws(() => memory.successorOf(target), /c1 cannot get a new VM/);
+    assert.throws(() => memory.changeFor(target), /c1 cannot get a new VM/);
     memory.successors.set(target.name, { node: target });
-    assert.doesNotThrow(() => memory.successorOf(target));
+    assert.doesNotThrow(() => memory.changeFor(target));
   });
 
   it('finds the slot of a rollback by its installer, and warns if that has no disk image', () => {

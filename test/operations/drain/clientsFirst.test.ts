@@ -23,7 +23,7 @@ describe('a pod that serves volumes to other pods', () => {
       if (name === 'files-0') together = world.kubernetes.at(`${PODS}/photos-0`) !== undefined;
     };
     const { ctx, deps } = world.run('run-1');
-    await world.clock.run(leave('drain', world.inputs('w1'), { ...ctx, keepsVm: true }, deps));
+    await world.clock.run(leave('drain', world.inputs('w1'), { ...ctx, change: { action: 'reboot' } }, deps));
     return together;
   }
 

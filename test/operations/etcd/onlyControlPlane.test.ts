@@ -179,7 +179,7 @@ describe('replacing the only control plane', () => {
   });
 
   it('is refused if the node leaves for good', async () => {
-    run.ctx.successor = null;
+    run.ctx.change = { action: 'remove' };
     await expectStepError(take('turn'), /no other voter/);
   });
 

@@ -72,7 +72,7 @@ describe('gate', () => {
 
     it('only shuts down a node that leaves for good, so that its data disk gets the last writes', async () => {
       const inputs = world.inputs('w1', { keepsDataDisk: true });
-      await world.clock.run(leave('gate', inputs, { ...run.ctx, successor: null }, run.deps));
+      await world.clock.run(leave('gate', inputs, { ...run.ctx, change: { action: 'remove' } }, run.deps));
       assert.deepEqual(world.proxmox.writes, ['POST /nodes/pve1/qemu/8011/status/shutdown?timeout=120&forceStop=1']);
     });
 
@@ -94,7 +94,14 @@ describe('gate', () => {
     it('refuses a stranger with the id, unless its caller lets the state forget the VM', async () => {
       Object.assign(vm(), { name: 'database', uuid: 'ffffffff-0000-4000-8000-000000000000' });
       await expectStepError(check(), /VM 8011 is another machine than w1: it is database/, /prox-ops status/);
-      await world.clock.run(leave('gate', world.inputs('w1'), { ...run.ctx, forgetsTakenId: true }, run.deps));
+      await world.clock.run(
+        leave(
+          'gate',
+          world.inputs('w1'),
+          { ...run.ctx, change: { action: 'replace', forgetsTakenId: true } },
+          run.deps,
+        ),
+      );
       assert.deepEqual(world.proxmox.writes, []);
     });
 

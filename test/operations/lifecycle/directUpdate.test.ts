@@ -32,8 +32,8 @@ describe('a direct pulumi up', () => {
 
   function firstStep(name: string, nextMachine: NextMachine): Promise<void> {
     const { ctx, deps } = world.run('direct');
-    const direct = { nextMachine, appliedDigest: configurationDigest(APPLIED) };
-    return world.clock.run(leave('turn', world.inputs(name), { ...ctx, ...direct }, deps));
+    const next = { node: world.inputs(name).node, machine: nextMachine, appliedDigest: configurationDigest(APPLIED) };
+    return world.clock.run(leave('turn', world.inputs(name), { ...ctx, change: { action: 'replace', next } }, deps));
   }
 
   async function update(nextMachine: NextMachine): Promise<void> {
@@ -87,6 +87,6 @@ describe('a direct pulumi up', () => {
     const inputs = { ...world.inputs('w1'), macs: [], nextMachine: next() };
     const checked = await identityProvider(memory).check(inputs, inputs);
     assert.equal('nextMachine' in checked.inputs, false);
-    assert.deepEqual(memory.successorOf(inputs.node).nextMachine, next());
+    assert.deepEqual(memory.nextMachines.get('w1'), next());
   });
 });

@@ -43,7 +43,12 @@ describe('operations/interrupted', () => {
 
   it('refuses a direct update while a host is drained, and so does the first step of a node', async () => {
     const { ctx, deps } = world.run('drain');
-    await leave('turn', world.inputs('w1'), { ...ctx, host: 'pve1', batch: ['w1'], keepsVm: true }, deps);
+    await leave(
+      'turn',
+      world.inputs('w1'),
+      { ...ctx, host: 'pve1', batch: ['w1'], change: { action: 'restart' } },
+      deps,
+    );
     const open = () => Promise.resolve({ kubernetes: world.kubernetes });
     await assert.rejects(refuseInterrupted(world.inputs('w2'), { memory, open, env: {} }), /prox-ops host resume pve1/);
     const other = world.run('roll');
@@ -115,7 +120,8 @@ describe('operations/interrupted', () => {
       world.proofs.set('run-1', true);
     });
 
-    const repeat = (): Promise<void> => world.clock.run(repeatLeave(world.inputs('w1'), world.run('run-2')));
+    const repeat = (): Promise<void> =>
+      world.clock.run(repeatLeave(world.inputs('w1'), { action: 'remove' }, world.run('run-2')));
 
     it('moves a replica that the node got since, before the VM is deleted', async () => {
       world.linstor.replica('pvc-9', 'w1');

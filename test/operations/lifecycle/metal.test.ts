@@ -22,7 +22,7 @@ describe('a node without a VM', () => {
   const metal = (name: string): LifecycleInputs =>
     world.inputs(name, { metal: true, keepsDataDisk: true, vmId: 0, host: '' });
   const leaveForGood = (step: 'turn' | 'gate', name: string): Promise<void> =>
-    world.clock.run(leave(step, metal(name), { ...run.ctx, successor: null }, run.deps));
+    world.clock.run(leave(step, metal(name), { ...run.ctx, change: { action: 'remove' } }, run.deps));
   const forget = (name: string): Promise<void> => world.clock.run(removeNode(metal(name), run.ctx, run.deps));
 
   describe('that is removed', () => {

@@ -27,18 +27,16 @@ describe('the permission of a run', () => {
       assert.deepEqual(diff(planned('w1', 'delete')).replaces, ['vm']);
     });
 
-  for (const [method, tooLittle, enough, refusal] of [
-    [{ keepsRunning: true }, 'nothing', 'configure', /w1 keeps its configuration/],
-    [{ nextConfiguration: null }, 'configure', 'drain', /w1 was not drained/],
-    [{}, 'drain', 'stop', /w1 was not stopped/],
+  for (const [action, tooLittle, enough, refusal] of [
+    ['kubernetes', 'nothing', 'configure', /w1 keeps its configuration/],
+    ['drain', 'configure', 'drain', /w1 was not drained/],
+    ['reboot', 'drain', 'stop', /w1 was not stopped/],
   ] as const)
     it(`lets the driver ${enough} a node only if the plan says so`, async () => {
       const world = new World();
       const { ctx, deps } = world.run('run-1');
       const begin = (upTo: Harm) =>
-        world.clock.run(
-          leave('turn', world.inputs('w1'), { ...ctx, ...method, keepsVm: true, permission: { upTo } }, deps),
-        );
+        world.clock.run(leave('turn', world.inputs('w1'), { ...ctx, change: { action }, permission: { upTo } }, deps));
       await expectStepError(begin(tooLittle), refusal);
       assert.equal(world.lease(), undefined);
       await begin(enough);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { NodeAction } from '../../../operations/src/preflight/action';
+import type { NodeAction } from '../../../operations/src/runtime/contract/nodeChange';
 import { nextBatch } from '../../../operations/src/preflight/batches/batches';
 import { findProblems } from '../../../operations/src/preflight/findProblems';
 import { DEFAULT_SETTINGS } from '../../../operations/src/runtime/contract/settings';

@@ -6,7 +6,7 @@ import { join } from '../../../operations/src/lifecycle/steps';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { ownChecks } from '../../../operations/src/checks/own/ownChecks';
 import { runChecks } from '../../../operations/src/checks/runner';
-import { keepsVm } from '../../../operations/src/preflight/action';
+import { effectsOf } from '../../../operations/src/runtime/contract/nodeChange';
 import type { Finding } from '../../../operations/src/runtime/findings/finding';
 import { takeClusterSnapshot } from '../../../operations/src/preflight/snapshot';
 import { expectStepError } from '../support/expectStepError';
@@ -88,7 +88,8 @@ export class LivedIn {
   firstStep(how: Partial<NodeChange> = {}, node = 'w1'): Promise<void> {
     const { ctx, deps } = this.world.run('run-1');
     const inputs = this.world.inputs(node, how.dataDisk && { keepsDataDisk: true });
-    return this.world.clock.run(leave('turn', inputs, { ...ctx, ...(keepsVm(how) && { keepsVm: true }) }, deps));
+    const action = how.action && effectsOf({ action: how.action }).vm === 'kept' ? 'reboot' : 'replace';
+    return this.world.clock.run(leave('turn', inputs, { ...ctx, change: { action } }, deps));
   }
 }
 

@@ -95,7 +95,8 @@ describe('data counts as kept only if that is proven', () => {
 
     it('blocks if its key is made from a UUID that changes', async () => {
       encrypted(['nodeID']);
-      w1.run.ctx.successor = { ...home.world.inputs('w1', KEPT).node, uuid: 'another' };
+      const node = { ...home.world.inputs('w1', KEPT).node, uuid: 'another' };
+      w1.run.ctx.change = { action: 'replace', next: { node } };
       await assert.rejects(w1.leave('turn'), /VM's UUID/);
       await isAllowed();
     });

@@ -48,7 +48,7 @@ describe("leave steps: data on the node's own disk", () => {
   });
 
   it('ignores the data if the VM is kept', async () => {
-    w1.run.ctx.keepsVm = true;
+    w1.run.ctx.change = { action: 'reboot' };
     await assert.doesNotReject(w1.leave('turn'));
   });
 

@@ -129,7 +129,14 @@ describe('a template that Proxmox has locked', () => {
   const step = (name: 'turn' | 'drain' | 'gate'): Promise<void> => {
     const { ctx, deps } = world.run('run-1');
     const needs = { templateVmId: 9000, storages: ['ceph'], bridges: ['vmbr0'] };
-    return world.clock.run(leave(name, world.inputs('w1'), { ...ctx, needs }, deps));
+    return world.clock.run(
+      leave(
+        name,
+        world.inputs('w1'),
+        { ...ctx, change: { action: 'replace', next: { node: world.inputs('w1').node, needs } } },
+        deps,
+      ),
+    );
   };
 
   it('is a warning in the plan during a backup, else a blocker, and nothing for a node that keeps its VM', async () => {

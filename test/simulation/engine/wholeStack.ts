@@ -263,7 +263,8 @@ export class WholeStack {
     // Each update has a new process, which has not seen the successor of a removed node.
     const step = urn.split('-').at(-1) as LifecycleStep;
     return {
-      delete: (outputs) => leave(step, outputs as unknown as LifecycleInputs, { ...ctx, successor: null }, deps),
+      delete: (outputs) =>
+        leave(step, outputs as unknown as LifecycleInputs, { ...ctx, change: { action: 'remove' } }, deps),
     };
   }
 }

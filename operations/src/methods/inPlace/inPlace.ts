@@ -4,7 +4,7 @@ import { pullImage } from '../../node/downloads.js';
 import { saveIfEtcdAnswers } from '../../etcd/beforeChange.js';
 import { assertOlderEtcdStarts } from '../../etcd/olderEtcd.js';
 import { fenced } from '../../lease/rolloutLease.js';
-import type { LifecycleInputs, ReleaseTarget, WhenPassed } from '../../runtime/contract/contract.js';
+import type { LifecycleInputs, ReleaseTarget, WhenPassed, StepChange } from '../../runtime/contract/contract.js';
 import type { Step, StepInputs } from '../../step/step.js';
 import { reportedSchematic } from '../../node/runningRelease.js';
 import type { ChangeMethod } from '../../procedure/changeNodes.js';
@@ -29,9 +29,9 @@ export abstract class InPlace implements ChangeMethod {
   whenPassed?: WhenPassed;
   protected machine: ChangeProgress['machine'] = 'untouched';
 
-  constructor(inputs: StepInputs, options: InPlaceOptions) {
+  constructor(inputs: StepInputs, options: InPlaceOptions, change: StepChange) {
     this.name = inputs.node.name;
-    this.steps = new NodeSteps(inputs, options);
+    this.steps = new NodeSteps(inputs, { ...options, ctx: { ...options.ctx, change } });
   }
 
   async leave(): Promise<void> {
@@ -64,15 +64,15 @@ export abstract class InPlace implements ChangeMethod {
     return this.steps.withoutLease('preflight', refusePendingInstallation);
   }
 
-  protected async preflight(ctx: InPlaceOptions['ctx'] = {}): Promise<void> {
+  protected async preflight(): Promise<void> {
     await this.checkNextBoot();
-    await this.steps.leave(stepsFor('lease'), { keepsVm: true, ...ctx });
+    await this.steps.leave(stepsFor('lease'));
     this.machine = 'old';
   }
 
   protected async drain(): Promise<void> {
     const { steps } = this;
-    await steps.leave(stepsFor('drain'), { keepsVm: true });
+    await steps.leave(stepsFor('drain'));
     if (!steps.isStopped) await steps.phase('etcd quorum', () => steps.underLease('etcd', checkBeforeStop));
   }
 }
@@ -83,7 +83,7 @@ export class Reboot extends InPlace {
     options: InPlaceOptions,
     private readonly mode: RebootMode,
   ) {
-    super(inputs, { ...options, ctx: { ...options.ctx, acceptsAnyKubelet: true } });
+    super(inputs, options, { action: 'reboot' });
   }
 
   change(): Promise<void> {
@@ -138,7 +138,7 @@ export class Upgrade extends Installation {
     private readonly image: string,
     private readonly configuration?: string,
   ) {
-    super(inputs, stepOptions);
+    super(inputs, stepOptions, { action: 'upgrade' });
   }
 
   override async leave(): Promise<void> {
@@ -218,7 +218,7 @@ export class UpgradeRollback extends Installation {
     private readonly previous: Installer,
     private readonly withoutApi = false,
   ) {
-    super({ ...upgraded, release: previous.release }, options);
+    super({ ...upgraded, release: previous.release }, options, { action: 'upgrade' });
   }
 
   override async leave(): Promise<void> {

@@ -1,6 +1,6 @@
 import { saveAndHandOver, saveIfEtcdAnswers } from '../../etcd/beforeChange.js';
 import { awaitApiServer } from '../../node/apiServer.js';
-import type { KubernetesPart } from '../../preflight/action.js';
+import type { KubernetesPart } from '../../runtime/contract/nodeChange.js';
 import { kubeletRuns, staticPodsRun } from './kubernetesRuns.js';
 import { readEtcd } from '../../cluster/etcdView.js';
 import type { LifecycleInputs } from '../../runtime/contract/contract.js';
@@ -30,12 +30,12 @@ export class KubernetesUpdate extends InPlace {
     private readonly update: KubernetesChange,
     private readonly back?: { withoutApi: boolean },
   ) {
-    super(inputs, options);
+    super(inputs, options, { action: 'kubernetes' });
     this.withoutApi = back?.withoutApi === true;
   }
 
   override async leave(): Promise<void> {
-    if (!this.withoutApi) await this.preflight({ keepsRunning: true });
+    if (!this.withoutApi) await this.preflight();
   }
 
   /** One step for both phases: while a control plane's own API server restarts, no further lease could be taken. */

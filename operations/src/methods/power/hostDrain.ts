@@ -36,7 +36,8 @@ export class HostDrain implements ChangeMethod {
     readonly name: string,
     nodes: { inputs: StepInputs; options: InPlaceOptions }[],
   ) {
-    const own = { host: name, batch: nodes.map(({ inputs }) => inputs.node.name), keepsVm: true as const };
+    const batch = nodes.map(({ inputs }) => inputs.node.name);
+    const own = { host: name, batch, change: { action: 'restart' } } as const;
     this.nodes = nodes.map(
       ({ inputs, options }) => new NodeSteps(inputs, { ...options, ctx: { ...options.ctx, ...own } }),
     );

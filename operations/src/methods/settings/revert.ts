@@ -127,6 +127,6 @@ async function drainAgain(steps: NodeSteps): Promise<void> {
     return node !== undefined && holds(node, 'Ready') && !(cordonedByUs(node) && node.spec?.unschedulable === true);
   });
   if (!hasPods) return;
-  await steps.leave(stepsFor('drain'), { keepsVm: true });
+  await steps.leave(stepsFor('drain'), { action: 'drain' });
   await steps.underLease('etcd', checkBeforeStop);
 }

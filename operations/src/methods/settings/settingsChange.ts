@@ -75,7 +75,8 @@ export class SettingsChange extends InPlace {
     private readonly stepOptions: InPlaceOptions,
     private readonly settings: NewSettings,
   ) {
-    super(inputs, stepOptions);
+    const { method: action, configuration } = settings;
+    super(inputs, stepOptions, action === 'reboot' ? { action, newSettings: { configuration } } : { action });
   }
 
   get keepsLogs(): boolean {
@@ -89,11 +90,7 @@ export class SettingsChange extends InPlace {
   override async leave(): Promise<void> {
     const { steps } = this;
     if (!this.isDrained) return steps.phase('preflight', () => this.takeLease());
-    const { method, configuration } = this.settings;
-    // A restart comes before the new configuration.
-    await this.preflight(
-      method === 'restart' ? { stopsVm: true } : { nextConfiguration: method === 'reboot' ? configuration : null },
-    );
+    await this.preflight();
     if (!steps.isStopped && this.settings.staysPending)
       await this.explained(() => this.step((step) => this.updateEarly(step)));
     await this.drain();

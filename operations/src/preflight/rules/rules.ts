@@ -4,7 +4,7 @@ import type { Processes } from '../../runtime/processes/processes.js';
 import { valueOf } from '../../runtime/read.js';
 import { aboutNode, concerns } from '../../runtime/findings/subject.js';
 import { findNamed } from '../../systems/linstor/rules.js';
-import { getsNewVm, isDrained, leavesService, replacesVm, waitsForCluster } from '../action.js';
+import { getsNewVm, isDrained, leavesService, replacesVm, waitsForCluster } from '../../runtime/contract/nodeChange.js';
 import { creatableFindings } from './proxmox/creatable.js';
 import { majorityFindings, noSnapshotFindings, toleranceFindings } from './etcd/etcd.js';
 import { hostLeaseFindings, hostVolumeFindings, rookFindings } from './cluster/host.js';

@@ -1,4 +1,4 @@
-import type { DiskFate, DiskRecord } from './diskTerms.js';
+import type { DiskRecord, DiskFate } from './diskTerms.js';
 import type { Report } from './progress.js';
 import type { OwnCheck } from './ownCheckDefinition.js';
 import type { NodePermission } from './permission.js';
@@ -188,6 +188,8 @@ export interface StepContext {
   /** Gets the lines that people rarely need. Absent: `report` gets them. */
   reportDetail?: Report;
   signal: AbortSignal;
+  /** Default: a replacement, whose guards are the strictest. The engine does not say which change a join belongs to. */
+  change: StepChange;
   /** Workers that this run replaces as a batch: it drains them one after the other. Absent: one node at a time. */
   batch?: readonly string[];
   /** The Proxmox host that this run drains or resumes. `batch` has its nodes, of any role. */
@@ -196,40 +198,50 @@ export interface StepContext {
   command?: string;
   /** What the confirmed plan allows for the node. Absent: as the run context says. */
   permission?: NodePermission | undefined;
-  /** The machine is changed in place: its VM and everything on its disks stay. */
-  keepsVm?: true;
-  /** A reboot starts the kubelet that is configured. The Node of a kubelet that hung in an update reports the one before. */
-  acceptsAnyKubelet?: true;
-  /** Proxmox stops the VM that the node keeps. */
-  stopsVm?: true;
-  /** The node with the next VM of the same name; null if the node leaves for good. Absent: the same node. */
-  successor?: NodeTarget | null;
-  /** Only Kubernetes is updated: the node is not drained, and its storage stays available. */
-  keepsRunning?: true;
-  /** The machine configuration that the kept VM will boot with, a secret; null if it does not boot. Absent: the stored one. */
-  nextConfiguration?: string | null | undefined;
-  /** The user has asked for a new VM. Absent: as the run context says. */
-  wantsNewVm?: boolean;
   /** Absent: as long as the run context says, or not at all. */
   watch?: Watch;
   /** The node that the run changes next. Absent: as the run context says. */
   nextNode?: string | undefined;
   /** Called when the node has passed its checks, right before its lease is released. */
   whenPassed?: WhenPassed | undefined;
-  /** What the plan says about the data disk. Absent: the record of the next VM says whether it gets that disk. */
-  plannedFate?: DiskFate;
+}
+
+/** The change that a step is part of, with what only that method has. */
+export type StepChange =
+  | { action: 'apply' | 'kubernetes' | 'drain' | 'restart' | 'upgrade' }
+  /** Without new settings, the user has asked for the reboot. The configuration is a secret, and undefined if it stays. */
+  | { action: 'reboot'; newSettings?: { configuration: string | undefined } }
+  | ({ action: 'remove' } & VmDeletion)
+  | Replacement;
+
+interface VmDeletion {
   /** If a stranger has the id of the node's VM, the caller lets the state forget that VM before any update. */
   forgetsTakenId?: true;
-  /** The stack file gives the next VM a data disk on the same host. */
+}
+
+interface Replacement extends VmDeletion {
+  action: 'replace';
+  /** Absent: the engine has not described it yet, and it counts as a copy of the present one. */
+  next?: NextVm;
+  /** The user has asked for a new VM. Absent: as the run context says. */
+  isRequested?: boolean;
+  /** What the plan says about the data disk. Absent: the record of the next VM says whether it gets that disk. */
+  plannedFate?: DiskFate;
+}
+
+/** What the stack file gives the next VM of a node. What is absent is not known. */
+export interface NextVm {
+  node: NodeTarget;
+  /** It gets a data disk on the same host. */
   wantsDataDisk?: boolean;
-  /** Those of the next VM, and the ids of those that the stack file described before. Absent: not known. */
-  devices?: { next: Record<string, Record<string, string>>; former: string[] | undefined };
-  /** What Proxmox must have before the VM is deleted. Absent: not known. */
-  needs?: VmNeeds;
+  /** Its devices, and the ids of those that the stack file described before. */
+  devices?: { next: Record<string, Record<string, string>>; former: string[] | undefined } | undefined;
+  /** What Proxmox must have before the present VM is deleted. */
+  needs?: VmNeeds | undefined;
   /** Only in a direct `pulumi up`, which has no plan that could judge it. */
-  nextMachine?: NextMachine;
-  /** The `configurationDigest` of the machine configuration that the node got last. Absent: not known. */
-  appliedDigest?: string;
+  machine?: NextMachine | undefined;
+  /** The `configurationDigest` of the machine configuration that the node got last, to compare `machine` with. */
+  appliedDigest?: string | undefined;
 }
 
 /** What the stack file gives the machine of a node. */

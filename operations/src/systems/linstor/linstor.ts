@@ -61,6 +61,7 @@ import { person } from '../../runtime/findings/ways.js';
 import { isUnusable, QUORUM } from './protection.js';
 import { removalBy } from './satelliteRemoval.js';
 import { isUnreachable, OUT_OF_SERVICE } from '../../cluster/unreachableNodes.js';
+import { effectsOf } from '../../runtime/contract/nodeChange.js';
 
 /** Name of the storage system. */
 export const LINSTOR = 'LINSTOR';
@@ -197,10 +198,10 @@ export class LinstorSystem implements StorageSystem {
   }
 
   /** The VM is not deleted while a replica that stays on its data disk is in use. */
-  refusals(node: string, { isDiskKept, keepsVm }: Departure): StorageObstacle[] {
+  refusals(node: string, departure: Departure): StorageObstacle[] {
     const removal = this.removals.get(node);
     if (removal) return [removal];
-    if (!isDiskKept || keepsVm) return [];
+    if (!departure.isDiskKept || effectsOf(departure).vm === 'kept') return [];
     return this.on(node)
       .filter(({ state }) => state?.in_use)
       .flatMap(({ name }) =>

@@ -45,6 +45,7 @@ import { Replicas } from './replicas.js';
 import { readChartValues, chartResetWarnings, settingsFor } from './settings.js';
 import { named } from '../../runtime/words.js';
 import { person } from '../../runtime/findings/ways.js';
+import { effectsOf } from '../../runtime/contract/nodeChange.js';
 
 const OR_DELETE = 'or, only if you do not need its data, stop its workload and delete its claim and its volume';
 
@@ -156,7 +157,7 @@ class Longhorn implements StorageSystem {
 
   /** The replicas that are deleted with the node's VM, and not rebuilt before the next node leaves. */
   private givenUp(node: string, departure: Departure): Replica[] {
-    if (departure.keepsVm) return [];
+    if (effectsOf(departure).vm === 'kept') return [];
     return staying(predictLonghornDrain(this.replicas, node, departure)).filter(
       ({ spec }) =>
         departure.deletes(placeOfDisk(spec?.diskPath)) &&

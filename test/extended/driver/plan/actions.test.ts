@@ -264,7 +264,7 @@ describe('what an owner does in Proxmox', () => {
       session: { proxmox },
       report: () => undefined,
     };
-    await saveDataDisk({ ...step, ctx: { successor: null } } as unknown as Step);
+    await saveDataDisk({ ...step, ctx: { change: { action: 'remove' } } } as unknown as Step);
     await run(`qm destroy ${vmId} --destroy-unreferenced-disks 1`);
     assert.equal(lab.cluster.site.volumes.get(`vms-ceph:vm-${HOLDER}-disk-0`, host).content.state['photos'], 'all');
   });
@@ -378,7 +378,10 @@ describe('what an owner does in Proxmox', () => {
     const check = (volume = VOLUME, bridge = 'vmbr0'): Promise<unknown> => {
       const needs = { templateVmId, storages: ['vms-ceph'], bridges: [bridge], volumes: { scsi1: volume } };
       const step = { node: target, inputs: { access: { clusterName: cluster } }, session: { proxmox } };
-      return refuseImpossibleVm({ ...step, ctx: { successor: target, needs } } as unknown as Step);
+      return refuseImpossibleVm({
+        ...step,
+        ctx: { change: { action: 'replace', next: { node: target, needs } } },
+      } as unknown as Step);
     };
 
     it('stops nothing if Proxmox has all that the next VM names', () => check());

@@ -88,7 +88,7 @@ describe('a node whose data disk outlives its VM', () => {
     Object.assign(world.machine('w1'), { dataDisk: 'a1', userVolumes: ['data'] });
     await w1.leave('turn', 'drain');
     w1.nextRun();
-    w1.run.ctx.successor = { ...inputs().node, host: 'pve2' };
+    w1.run.ctx.change = { action: 'replace', next: { node: { ...inputs().node, host: 'pve2' } } };
     await w1.leave('turn', 'drain', 'evacuation', 'gate');
     world.machine('w1').dataDisk = 'b1';
     boot('boot-2');
@@ -220,7 +220,7 @@ describe('a node whose data disk outlives its VM', () => {
       const props = { 'StorDriver/StorPoolName': '/var/lib/piraeus-datastore/pool1' };
       world.linstor.pools = async () =>
         (await pools()).map((pool) => ({ ...pool, provider_kind: 'FILE_THIN', props: { ...pool.props, ...props } }));
-      await world.clock.run(leave('turn', inputs(), { ...w1.run.ctx, keepsVm: true }, w1.run.deps));
+      await world.clock.run(leave('turn', inputs(), { ...w1.run.ctx, change: { action: 'reboot' } }, w1.run.deps));
       await w1.leave('drain', 'evacuation');
       assert.deepEqual(world.linstor.writes, []);
       await w1.leave('turn', 'drain', 'evacuation', 'gate');
@@ -234,7 +234,7 @@ describe('a node whose data disk outlives its VM', () => {
     });
 
     it('is evacuated if it leaves for good', async () => {
-      await world.clock.run(repeatLeave(inputs(), w1.run));
+      await world.clock.run(repeatLeave(inputs(), { action: 'remove' }, w1.run));
       assert.deepEqual(world.linstor.writes, ['evacuate w1']);
     });
 
@@ -317,7 +317,9 @@ describe('a node whose data disk outlives its VM', () => {
       replica('w1', {}, '/var/lib/longhorn');
       replica('w2', { failedAt: NOW });
       world.set({ expendableVolumes: ['longhorn-system/pvc-1@*'] });
-      await world.clock.run(leave('turn', world.inputs('w1'), { ...w1.run.ctx, successor: null }, w1.run.deps));
+      await world.clock.run(
+        leave('turn', world.inputs('w1'), { ...w1.run.ctx, change: { action: 'remove' } }, w1.run.deps),
+      );
       assert.deepEqual(settings(), ['600', 30, 'allow-if-replica-is-stopped']);
     });
 

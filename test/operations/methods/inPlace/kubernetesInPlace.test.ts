@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { KubernetesUpdate } from '../../../../operations/src/methods/inPlace/kubernetesInPlace';
-import type { KubernetesPart } from '../../../../operations/src/preflight/action';
+import type { KubernetesPart } from '../../../../operations/src/runtime/contract/nodeChange';
 import { changeKubernetes, type InPlaceResult } from '../../support/inPlace';
 import { expectStepError } from '../../support/expectStepError';
 import { RELEASE, World } from '../../support/world';

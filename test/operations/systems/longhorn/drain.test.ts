@@ -8,8 +8,8 @@ import { storageOf } from '../../support/view';
 
 const API = '/apis/longhorn.io/v1beta2/namespaces/longhorn-system';
 const [ALL, LAST] = ['block-for-eviction', 'block-for-eviction-if-contains-last-replica'];
-const leaving = (keepsVm: boolean, isDiskKept: boolean) =>
-  departureOf({ keepsVm, isDiskKept, returns: true }, { paths: ['/var/mnt/data'] });
+const leaving = (isInPlace: boolean, isDiskKept: boolean) =>
+  departureOf({ action: isInPlace ? 'reboot' : 'replace', isDiskKept }, { paths: ['/var/mnt/data'] });
 const [IN_PLACE, HOST, NEW_VM, NEW_VM_WITH_DISK] = [
   leaving(true, false),
   leaving(true, true),

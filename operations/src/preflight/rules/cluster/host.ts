@@ -63,7 +63,7 @@ export function hostVolumeFindings(drain: Drain, { storage }: KubernetesState, s
   const { node, together } = drain;
   const { systems } = storage;
   const others = together.filter((name) => name !== node);
-  const departure = departureOf({ keepsVm: true, isDiskKept: true, returns: true }, { paths: [] });
+  const departure = departureOf({ action: 'restart', isDiskKept: true }, { paths: [] });
   const obstacles = obstaclesToLeaving(systems, node, departure, { settings, others });
   const directories = directoriesOn(node, systems);
   const last = systems.flatMap((system) => system.lastCopies(node, others, undefined, departure));

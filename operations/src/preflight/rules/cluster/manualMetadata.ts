@@ -3,7 +3,7 @@ import { fitIntoLease, manualMetadataOf, partsOf, taintText } from '../../../nod
 import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
 import { named } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
-import { replacesVm } from '../../action.js';
+import { replacesVm } from '../../../runtime/contract/nodeChange.js';
 import type { NodeChange } from '../../request.js';
 import type { KubernetesState } from '../../snapshot.js';
 

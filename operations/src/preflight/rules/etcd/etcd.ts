@@ -10,7 +10,7 @@ import {
   unhealthyMembers,
   voters,
 } from '../../../cluster/etcdView.js';
-import { keepsVm, leavesService } from '../../action.js';
+import { leavesService, effectsOf } from '../../../runtime/contract/nodeChange.js';
 import { spareFindings, type Runner } from './etcdSpare.js';
 import { type Finding, findingsAbout, type FindingOrList, type WithWayOut } from '../../../runtime/findings/finding.js';
 import type { ChangeForRules } from '../../request.js';
@@ -116,7 +116,7 @@ function interruption(change: ChangeForRules): Finding {
     node,
     object: 'the Kubernetes API',
     effect: 'downtime',
-    message: `The Kubernetes API will be down until ${keepsVm(change) ? `${node} is back` : `the new VM of ${node} has restored etcd from a snapshot`}, because ${node} is the only control plane. Pods on other nodes keep running.`,
+    message: `The Kubernetes API will be down until ${effectsOf(change).vm === 'kept' ? `${node} is back` : `the new VM of ${node} has restored etcd from a snapshot`}, because ${node} is the only control plane. Pods on other nodes keep running.`,
   });
 }
 

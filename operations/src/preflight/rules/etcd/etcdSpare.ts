@@ -6,12 +6,13 @@ import {
   memberNeeded,
 } from '../../../cluster/etcdView.js';
 import type { EtcdMember } from '../../../clients/talosOutput.js';
-import type { Environment } from '../../../runtime/contract/runContext.js';
-import { keepsVm } from '../../action.js';
+import { type Environment, isOfARun } from '../../../runtime/contract/runContext.js';
+import { effectsOf } from '../../../runtime/contract/nodeChange.js';
 import type { ChangeForRules } from '../../request.js';
 import { proxOps } from '../../../runtime/findings/remedy.js';
 import type { Finding } from '../../../runtime/findings/finding.js';
 import { person } from '../../../runtime/findings/ways.js';
+import type { Step } from '../../../step/step.js';
 
 /** What runs a change. */
 export interface Runner {
@@ -19,6 +20,10 @@ export interface Runner {
   isDirect: boolean;
   /** The pod or CI job that it runs in, in words. */
   temporaryHost: string | undefined;
+}
+
+export function runnerOf({ deps: { env } }: Step): Runner {
+  return { isDirect: !isOfARun(env), temporaryHost: temporaryHost(env) };
 }
 
 /** Names the pod or CI job that this process runs in, whose disk is lost when it ends. Undefined on any other computer. */
@@ -37,9 +42,10 @@ export function spareFindings(
   change: ChangeForRules,
   runner: Runner,
 ): Finding[] {
-  if (keepsVm(change)) return findingsDuringReboot(view, member);
-  // No VM follows a removal, and a direct `pulumi up` could not resume an interrupted restore.
-  if (change.action === 'remove' || runner.isDirect) return findingsWithout(view, member);
+  if (effectsOf(change).vm === 'kept') return findingsDuringReboot(view, member);
+  const leavesForGood = change.action === 'remove' || (change.next?.node.role ?? change.role) !== change.role;
+  // Then no VM restores the snapshot. A direct `pulumi up` could not resume an interrupted restore.
+  if (leavesForGood || runner.isDirect) return findingsWithout(view, member);
 
   const findings = findingsDuringReboot(view, member);
   if (findings.length > 0 || !isOnlyMember(view, member) || runner.temporaryHost === undefined) return findings;

@@ -5,7 +5,7 @@ import { probeJob } from '../../../checks/probe/manifest.js';
 import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../../../clients/kubernetes.js';
 import { workloadOf } from '../../../workloads/objects.js';
 import { findingsAbout, type Finding, type FindingOrList } from '../../../runtime/findings/finding.js';
-import { leavesService } from '../../action.js';
+import { leavesService, effectsOf } from '../../../runtime/contract/nodeChange.js';
 import { asWarning } from '../../rescues.js';
 import { predictDrain, type Drain, deleteCommand } from './pods.js';
 import type { PreflightRequest } from '../../request.js';
@@ -36,7 +36,7 @@ export async function admissionFindings(
     .filter(({ name }) => state.nodes.some((node) => node.metadata.name === name && !isUnreachable(node)))
     .map(({ name, action }) => ({
       drain: predictDrain(name, scene, settings, state.controllers),
-      boots: action !== 'drain' && action !== 'remove',
+      boots: effectsOf({ action }).boot !== 'none',
     }));
   const found: FindingOrList[] = [];
   try {

@@ -1,6 +1,6 @@
 import { type BootsWith, nextBootFindings } from '../../../node/bootGuard.js';
 import type { Finding } from '../../../runtime/findings/finding.js';
-import { keepsVm } from '../../action.js';
+import { effectsOf } from '../../../runtime/contract/nodeChange.js';
 import type { NodeChange, PreflightRequest } from '../../request.js';
 import type { ClusterSnapshot } from '../../snapshot.js';
 import { planKeepsDisk } from '../storage/plannedFate.js';
@@ -16,13 +16,15 @@ export function nextBoots(
     const first = changes.find((change) => change.name === name && change.action !== 'kubernetes');
     // A node that is already out of service must return, so only its steps stop for this.
     if (!first || out.includes(name)) return nextBootFindings(name, problems, 'none', settings);
-    return keepsVm(first) || planKeepsDisk(first) ? nextBootFindings(name, problems, bootsWith(first), settings) : [];
+    return effectsOf(first).vm === 'kept' || planKeepsDisk(first)
+      ? nextBootFindings(name, problems, bootsWith(first), settings)
+      : [];
   });
 }
 
 /** The first step of a reboot judges the new configuration. */
 function bootsWith(change: NodeChange): BootsWith {
-  if (!keepsVm(change)) return 'data disks';
+  if (effectsOf(change).vm !== 'kept') return 'data disks';
   if (change.action === 'reboot') return change.keepsConfiguration ? 'all disks' : 'none';
   return change.action === 'upgrade' || change.action === 'restart' ? 'all disks' : 'none';
 }

@@ -1,7 +1,7 @@
 import type { Finding } from '../../../runtime/findings/finding.js';
 import { valueOf } from '../../../runtime/read.js';
 import { concerns } from '../../../runtime/findings/subject.js';
-import { keepsVm } from '../../action.js';
+import { effectsOf } from '../../../runtime/contract/nodeChange.js';
 import { announcedAddressFindings } from './announcedAddresses.js';
 import { bootFindings, bootNeedsOf } from './bootNeeds.js';
 import { budgetFindings } from './budgets.js';
@@ -32,7 +32,7 @@ export function workloadFindings(state: KubernetesState, { snapshot, rollout, dr
     }),
     ...drains.flatMap((drain) => returnFindings(drain, state, rollout, now)),
     ...drains.flatMap(({ change, node }) => {
-      const hasImages = keepsVm(change) && change.from === (change.release?.talos ?? change.from);
+      const hasImages = effectsOf(change).vm === 'kept' && change.from === (change.release?.talos ?? change.from);
       const away = drains.filter((other) => host !== undefined || other.change === change);
       return bootFindings(node, bootNeedsOf(node, settings, hasImages), away, state);
     }),

@@ -9,7 +9,7 @@ import {
 import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
 import { person } from '../../../runtime/findings/ways.js';
 import { gib } from '../../../systems/linstor/placement.js';
-import { isUnbuilt, keepsVm } from '../../action.js';
+import { isUnbuilt, effectsOf } from '../../../runtime/contract/nodeChange.js';
 import { newDisks } from './newVms.js';
 import type { NodeChange, PreparedTemplate } from '../../request.js';
 import { GIB } from '../../../runtime/sizes.js';
@@ -25,7 +25,8 @@ export function diskSpaceFindings(site: ProxmoxSite, changes: NodeChange[], prep
     const [system] = change.hardware.disks;
     const storage = site.storages.find(({ name, host }) => name === system?.storage && host === change.host);
     if (!system || storage?.free === undefined || !isHostOnline(site, change.host)) return [];
-    if (isStorageFull(storage) && !keepsVm(change) && !isUnbuilt(change)) return fullStorage(storage, change);
+    if (isStorageFull(storage) && effectsOf(change).vm !== 'kept' && !isUnbuilt(change))
+      return fullStorage(storage, change);
     const old = oldDisk(site, storage, change);
     const more = system.size * GIB - old.bytes;
     const earlier = changes.slice(0, index);
@@ -74,7 +75,7 @@ function reaches({ shared, host }: SiteStorage, from: string | undefined): boole
 function oldDisk(site: ProxmoxSite, storage: SiteStorage, change: NodeChange): { bytes: number; doubtful: number } {
   const { vmId, vmStorage } = change;
   const bytes = site.guests.find(({ vmid, host }) => vmid === vmId && reaches(storage, host))?.disk ?? 0;
-  if (keepsVm(change)) return { bytes, doubtful: 0 };
+  if (effectsOf(change).vm === 'kept') return { bytes, doubtful: 0 };
   if (vmStorage !== undefined) return { bytes: vmStorage === storage.name ? bytes : 0, doubtful: 0 };
   const hasOthers = site.storages.some(
     (one) => one !== storage && one.host === storage.host && canStore(one, 'images'),
@@ -86,7 +87,7 @@ function oldDisk(site: ProxmoxSite, storage: SiteStorage, change: NodeChange): {
 function growth(site: ProxmoxSite, storage: SiteStorage, change: NodeChange): number {
   const disks = isUnbuilt(change) ? newDisks(site, change) : change.hardware.disks.slice(0, 1);
   const here = reaches(storage, change.host) ? disks.filter((disk) => disk.storage === storage.name) : [];
-  const leaves = !keepsVm(change) && change.vmStorage === storage.name;
+  const leaves = effectsOf(change).vm !== 'kept' && change.vmStorage === storage.name;
   if (here.length === 0 && !leaves) return 0;
   return here.reduce((sum, { size }) => sum + size * GIB, -oldDisk(site, storage, change).bytes);
 }

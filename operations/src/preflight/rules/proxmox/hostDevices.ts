@@ -1,11 +1,11 @@
 import type { ProxmoxSite } from '../../../clients/proxmox/inventory.js';
 import type { MappingKind } from '../../../clients/proxmox/reads.js';
-import type { Step } from '../../../step/step.js';
+import { type Step, successorOf } from '../../../step/step.js';
 import { optionFamily } from '../../../vmOptions/optionTable.js';
 import type { VmOptions } from '../../../vmOptions/vmOptions.js';
 import { findingsAbout, type Finding } from '../../../runtime/findings/finding.js';
 import { refuseBlockers } from '../../../runtime/findings/refusal.js';
-import { keepsVm, type WithAction } from '../../action.js';
+import { type WithAction, effectsOf, nextVmOf } from '../../../runtime/contract/nodeChange.js';
 import type { NodeChange } from '../../request.js';
 import { ended } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
@@ -31,8 +31,8 @@ export function missingDevices(site: ProxmoxSite, vm: VmDevices): Finding[] {
  * @param next the options with which it will start. @throws Refusal.
  */
 export async function refuseAbsentDevices(
-  { session, node, ctx }: Step,
-  next: VmOptions = ctx.devices?.next ?? {},
+  step: Step,
+  next: VmOptions = nextVmOf(step.ctx.change)?.devices?.next ?? {},
 ): Promise<void> {
   const mapped = (kind: string, part: string): string[] =>
     Object.entries(next).flatMap(([option, parts]) => (optionFamily(option) === kind ? (parts[part] ?? []) : []));
@@ -40,8 +40,8 @@ export async function refuseAbsentDevices(
   const usb = mapped('usbN', 'mapping');
   const directories = mapped('virtiofsN', 'dirid');
   if (pci.length + usb.length + directories.length === 0) return;
-  const { name, host } = ctx.successor ?? node;
-  const findings = missingDevices(await session.proxmox.site(), { name, host, pci, usb, directories });
+  const { name, host } = successorOf(step);
+  const findings = missingDevices(await step.session.proxmox.site(), { name, host, pci, usb, directories });
   refuseBlockers(findings, { next: 'retry' });
 }
 
@@ -67,7 +67,9 @@ function missingMappings(
     const found = hosts.find((one) => one.name === host)?.brokenMappings?.[`${kind}/${name}`];
     if (found === undefined) return [];
     // A reboot of Talos does not stop the VM.
-    return (keepsVm(vm) && vm.action !== 'restart' ? warning : blocker)('mapped-device-unusable', {
+    const { vm: fate, boot } = effectsOf({ action: vm.action ?? 'replace' });
+    const keepsPower = fate === 'kept' && boot !== 'power cycle';
+    return (keepsPower ? warning : blocker)('mapped-device-unusable', {
       ...about,
       message: `Once the VM of ${node} is off, Proxmox cannot start it again, because the device of the ${about.object} is not usable on ${host}: ${ended(found)}`,
       next: person(

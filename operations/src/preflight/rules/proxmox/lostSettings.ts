@@ -11,6 +11,7 @@ import { howToAccept } from '../../../runtime/findings/remedy.js';
 import { person, choiceOf } from '../../../runtime/findings/ways.js';
 import { aboutSetting } from '../../../runtime/findings/subject.js';
 import { refuseBlockers } from '../../../runtime/findings/refusal.js';
+import { nextVmOf } from '../../../runtime/contract/nodeChange.js';
 
 const { blocker, warning } = findingsAbout('node');
 
@@ -63,8 +64,9 @@ export function lostSettingFindings(
  * so it compares only which devices exist. @throws Refusal.
  */
 export async function refuseLostDevices({ session, node, settings, ctx, report }: Step, nodes: Node[]): Promise<void> {
-  if (ctx.keepsVm || !ctx.devices) return;
-  const { next, former } = ctx.devices;
+  const devices = nextVmOf(ctx.change)?.devices;
+  if (!devices) return;
+  const { next, former } = devices;
   const live = devicesIn(liveOptions((await session.proxmox.vm(node.vmId))?.config ?? {}, node.vmId));
   const differences = vmDifferences(live, next)
     .filter(({ part }) => part === undefined)

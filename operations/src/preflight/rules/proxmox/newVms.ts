@@ -5,7 +5,7 @@ import { type Finding, findingsAbout } from '../../../runtime/findings/finding.j
 import { named } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
 import { gib } from '../../../systems/linstor/placement.js';
-import { isUnbuilt } from '../../action.js';
+import { isUnbuilt } from '../../../runtime/contract/nodeChange.js';
 import type { NodeChange } from '../../request.js';
 import { GIB, MIB } from '../../../runtime/sizes.js';
 

@@ -10,7 +10,7 @@ import {
 } from '../../../clients/proxmox/inventory.js';
 import { gib } from '../../../systems/linstor/placement.js';
 import { LOST_STATE } from '../../../runtime/findings/runbooks.js';
-import { keepsVm } from '../../action.js';
+import { effectsOf } from '../../../runtime/contract/nodeChange.js';
 import { refusedId } from './creatable.js';
 import { findingsAbout, type Finding, type FindingOrList, type WayOut } from '../../../runtime/findings/finding.js';
 import type { PreflightRequest, PreparedTemplate, NodeChange } from '../../request.js';
@@ -168,7 +168,8 @@ function template({ guests }: ProxmoxSite, change: NodeChange, prepare: Prepared
   if (!wanted || prepare.some(({ vmId }) => vmId === wanted.vmId)) return [];
   const guest = guests.find(({ vmid }) => vmid === wanted.vmId);
   const isOurs = guest && looksLikeOurs({ kind: 'template', ...wanted }, guest);
-  if (isOurs && guest.host === wanted.host) return keepsVm(change) ? [] : lockedTemplate(guests, change, guest);
+  if (isOurs && guest.host === wanted.host)
+    return effectsOf(change).vm === 'kept' ? [] : lockedTemplate(guests, change, guest);
   return blocker('template-missing', {
     topic: 'template',
     node: change.name,

@@ -2,7 +2,7 @@ import { ZONE } from '../../../clients/topology.js';
 import { valueOf } from '../../../runtime/read.js';
 import type { StorageSystem, VolumeCopies } from '../../../storage/backend.js';
 import { apartFrom, type NodeHost, type NodeHosts, nodesWithCopies } from '../../../storage/hosts.js';
-import { leavesService } from '../../action.js';
+import { leavesService } from '../../../runtime/contract/nodeChange.js';
 import { departureIn, copiesStay } from './nodeStorage.js';
 import type { NodeChange } from '../../request.js';
 import type { ClusterSnapshot } from '../../snapshot.js';

@@ -7,7 +7,7 @@ import { refusalsAbout, Refusal } from '../../../runtime/findings/refusal.js';
 import { aboutNode } from '../../../runtime/findings/subject.js';
 import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
 import { capitalized, ended } from '../../../runtime/words.js';
-import { replacesVm } from '../../action.js';
+import { deletesVm } from '../../../runtime/contract/nodeChange.js';
 import type { NodeChange } from '../../request.js';
 import { planKeepsDisk } from './plannedFate.js';
 
@@ -39,7 +39,7 @@ async function hostOf(api: Api, { vmId, vmHost, host }: NodeChange): Promise<str
 }
 
 async function findProblem(api: Api, user: DiskUser, change: NodeChange): Promise<Refusal | undefined> {
-  if (!replacesVm(change) && change.action !== 'remove') return undefined;
+  if (!deletesVm(change)) return undefined;
   if (planKeepsDisk(change)) return handOverProblem(api, user);
   if (!change.dataDisk || change.isVmGone) return undefined;
   try {

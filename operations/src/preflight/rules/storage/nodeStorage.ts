@@ -17,7 +17,7 @@ import { describeCopy, copyName } from '../../../storage/guard.js';
 import { podsByVolume, usesVolume } from '../../../workloads/objects.js';
 import { distinctFindings, findingsAbout, type Finding } from '../../../runtime/findings/finding.js';
 import { namespacedName, type Pod } from '../../../clients/kubernetesObjects.js';
-import { keepsVm, leavesService } from '../../action.js';
+import { leavesService, effectsOf } from '../../../runtime/contract/nodeChange.js';
 import { lossFindings } from './losses.js';
 import { movingPods, type Drain } from '../pods/pods.js';
 import { workloadsDown } from '../pods/podWarnings.js';
@@ -61,7 +61,7 @@ export function storageOfNode(change: NodeChange, snapshot: ClusterSnapshot): No
 function fateOf(system: StorageSystem, change: NodeChange, snapshot: ClusterSnapshot): NodeStorage['fate'] {
   if (copiesStay(system, change, snapshot)) return 'stays';
   if (system.evacuation) return change.isVmGone ? 'rebuilt' : 'moved';
-  if (keepsVm(change)) return 'stays';
+  if (effectsOf(change).vm === 'kept') return 'stays';
   return system.rebuilds ? 'rebuilt' : 'lost';
 }
 
@@ -69,7 +69,8 @@ function fateOf(system: StorageSystem, change: NodeChange, snapshot: ClusterSnap
 export function copiesStay(system: StorageSystem, change: NodeChange, snapshot: ClusterSnapshot): boolean {
   if (!planKeepsDisk(change) || (change.alwaysEvacuates && system.evacuation)) return false;
   return (
-    (leavesService(change) && keepsVm(change)) || staysOnDataDisk(system, change.name, keptOn(change.name, snapshot))
+    (leavesService(change) && effectsOf(change).vm === 'kept') ||
+    staysOnDataDisk(system, change.name, keptOn(change.name, snapshot))
   );
 }
 
@@ -96,7 +97,7 @@ export function lastCopiesOn(change: NodeChange, changes: NodeChange[], snapshot
   const earlier = new Map(before.map((other) => [other.name, departureIn(other, snapshot)]));
   const copies = unmoved.flatMap((system) => system.lastCopies(node, [], earlier, departureIn(change, snapshot)));
   const kept = planKeepsDisk(change) ? sortLastCopies(copies, keptOn(node, snapshot)) : { lost: copies, waiting: [] };
-  return { earlier, copies, lost: keepsVm(change) ? [] : kept.lost, waiting: kept.waiting };
+  return { earlier, copies, lost: effectsOf(change).vm === 'kept' ? [] : kept.lost, waiting: kept.waiting };
 }
 
 /** Volumes that would be lost with the VM, or that would not be available without the node. The replacement checks both, too. */
@@ -121,8 +122,8 @@ export function nodeStorageFindings(
   const isNeeded = (copy: LastCopy): boolean => {
     const accepted = isLossAccepted(copy, settings);
     if (waiting.includes(copy)) return copy.remote === true || !accepted;
-    if (copy.remote) return accepted || departure.keepsVm;
-    return departure.keepsVm && !accepted && directories.has(copy.name);
+    if (copy.remote) return accepted || effectsOf(departure).vm === 'kept';
+    return effectsOf(departure).vm === 'kept' && !accepted && directories.has(copy.name);
   };
   // With a data disk, the obstacles include pods that already run on other nodes.
   const elsewhere = (copy: LastCopy): Pod[] =>
@@ -131,7 +132,7 @@ export function nodeStorageFindings(
     isNeeded(copy) ? separatedFrom(copy, node, [...moving, ...elsewhere(copy)]) : [];
   const obstructed = new Set(obstacles.map(({ object }) => object));
   const disks = snapshot.disks?.[node];
-  const volumes = departure.isDiskKept && !departure.keepsVm ? (disks?.volumes ?? []) : [];
+  const volumes = departure.isDiskKept && effectsOf(departure).vm !== 'kept' ? (disks?.volumes ?? []) : [];
   return [
     ...unopenableVolumes(node, volumes),
     ...lossFindings(lost, change, settings, departure.isDiskKept && (!disks || disks.isUnread === true)),
@@ -232,10 +233,9 @@ export function storageWarnings(snapshot: ClusterSnapshot): Finding[] {
 export function departureIn(change: NodeChange, snapshot: ClusterSnapshot): Departure {
   const { name, action } = change;
   const way = {
-    keepsVm: keepsVm(change),
+    action,
     isDiskKept: planKeepsDisk(change),
     isDiskReattached: plannedFate(change) === 'reattached',
-    returns: action !== 'remove',
   };
   return departureOf(way, keptOn(name, snapshot));
 }

@@ -5,7 +5,7 @@ import { forSameNodes, howToAccept } from '../../../runtime/findings/remedy.js';
 import { command, withText } from '../../../runtime/findings/ways.js';
 import { CONTROL_PLANE } from '../../../talosForm/places.js';
 import { isAcceptedMissing } from '../../../workloads/accepted.js';
-import { keepsVm } from '../../action.js';
+import { effectsOf } from '../../../runtime/contract/nodeChange.js';
 import type { NodeChange, PreflightRequest } from '../../request.js';
 import type { KubernetesState } from '../../snapshot.js';
 import { Fleet, parse, type Versioned } from './fleet.js';
@@ -73,7 +73,9 @@ function withRisk(way: WayOut, { part, metal }: Change, subject: string): WayOut
 function replacesApiServer(change: Change): boolean {
   const { role, part, keepsRelease, keepsConfiguration } = change;
   if (role !== 'controlplane') return false;
-  return part === undefined ? !(keepsVm(change) && (keepsRelease ?? keepsConfiguration)) : part === 'control plane';
+  return part === undefined
+    ? !(effectsOf(change).vm === 'kept' && (keepsRelease ?? keepsConfiguration))
+    : part === 'control plane';
 }
 
 export function insteadOfDowngrade(talos: string, running: string): WayOut {

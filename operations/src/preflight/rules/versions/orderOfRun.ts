@@ -1,5 +1,5 @@
 import { valueOf } from '../../../runtime/read.js';
-import { changesSettings } from '../../action.js';
+import { changesSettings } from '../../../runtime/contract/nodeChange.js';
 import type { NodeChange } from '../../request.js';
 import type { ClusterSnapshot } from '../../snapshot.js';
 

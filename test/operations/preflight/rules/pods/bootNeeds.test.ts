@@ -136,7 +136,7 @@ describe('what a machine needs to boot', () => {
 
     it('refuses a reboot before the cordon', async () => {
       bound();
-      await expectStepError(drain({ keepsVm: true }), /w1 would not boot/);
+      await expectStepError(drain({ change: { action: 'reboot' } }), /w1 would not boot/);
       assert.equal(world.node('w1').spec?.unschedulable, undefined);
     });
 

@@ -268,7 +268,14 @@ describe('the plan of an untidy cluster', () => {
     const { ctx, deps } = world.run('run');
     const update = (former: string[]) => {
       const devices = { next: { usb0: { mapping: 'zigbee' } }, former };
-      return world.clock.run(leave('turn', world.inputs('w1'), { ...ctx, devices }, deps));
+      return world.clock.run(
+        leave(
+          'turn',
+          world.inputs('w1'),
+          { ...ctx, change: { action: 'replace', next: { node: world.inputs('w1').node, devices } } },
+          deps,
+        ),
+      );
     };
     await expectStepError(update([]), /mapping=ups[^]*acceptMissing=w1:usb0/);
     await update(['usbN ups']);
@@ -284,7 +291,7 @@ describe('the plan of an untidy cluster', () => {
     const update = (next: Record<string, { mapping: string }>) => {
       const memory = new UpdateMemory();
       memory.successors.set(inputs.node.name, { node: inputs.node, devices: { next, former: undefined } });
-      return world.clock.run(leave('turn', inputs, { ...ctx, ...memory.successorOf(inputs.node) }, deps));
+      return world.clock.run(leave('turn', inputs, { ...ctx, change: memory.changeFor(inputs.node) }, deps));
     };
     await expectStepError(update({}), /acceptMissing=w7:hostpci0,w7:gpu.intel.com\/i915/);
     await update({ hostpci0: { mapping: 'gpu' } });

@@ -21,7 +21,14 @@ describe('a mapped device that its host no longer has', () => {
     const { ctx, deps } = world.run('run-1');
     const devices = { next, former: undefined };
     return (step: 'turn' | 'drain' | 'gate') =>
-      world.clock.run(leave(step, world.inputs('w1'), { ...ctx, devices }, deps));
+      world.clock.run(
+        leave(
+          step,
+          world.inputs('w1'),
+          { ...ctx, change: { action: 'replace', next: { node: world.inputs('w1').node, devices } } },
+          deps,
+        ),
+      );
   };
 
   it('blocks the plan of a node whose next VM needs it', async () => {

@@ -173,7 +173,7 @@ describe('the steps of a node whose VM is on the Ceph of the hosts', () => {
   it('ask before the drain, unless the VM is kept', async () => {
     state.checks.push(inactive);
     await assert.rejects(run('turn'), /9 pgs inactive/);
-    await run('turn', { keepsVm: true });
+    await run('turn', { change: { action: 'reboot' } });
   });
 
   it('ask again before the VM is deleted', async () => {
@@ -184,6 +184,6 @@ describe('the steps of a node whose VM is on the Ceph of the hosts', () => {
 
   it('ask whether Ceph needs the host that is drained', async () => {
     state.needed.push('osd.0: unsafe to stop');
-    await assert.rejects(run('turn', { keepsVm: true, host: 'pve1', batch: ['w1'] }), /unsafe to stop/);
+    await assert.rejects(run('turn', { change: { action: 'restart' }, host: 'pve1', batch: ['w1'] }), /unsafe to stop/);
   });
 });

@@ -1,6 +1,7 @@
 import * as pulumi from '@pulumi/pulumi';
 import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
 import { realClock } from '@prox-ops/operations/runtime/time/clock';
+import { prepareForEngine } from '@prox-ops/operations/runtime/findings/throughEngine';
 import type { ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 
 /** Whether a unit test has called `pulumi.runtime.setMocks`. No engine is then connected, so nothing can be changed. */
@@ -14,7 +15,15 @@ export function resourceHook(
   callback: pulumi.ResourceHookFunction,
   opts?: pulumi.ResourceHookOptions,
 ): pulumi.ResourceHook {
-  if (!hasMocks()) return new pulumi.ResourceHook(name, callback, opts);
+  const withFindings: pulumi.ResourceHookFunction = async (args) => {
+    try {
+      await callback(args);
+    } catch (error) {
+      prepareForEngine(error);
+      throw error;
+    }
+  };
+  if (!hasMocks()) return new pulumi.ResourceHook(name, withFindings, opts);
   // Every version of the SDK takes an object with this field for a hook that is registered.
   return { name, callback, opts, __pulumiResourceHook: true } as pulumi.ResourceHook;
 }

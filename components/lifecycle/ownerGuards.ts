@@ -15,6 +15,7 @@ import type { DoomedVm } from '@prox-ops/operations/deletion/doomed';
 import { refuseForeignUpdate } from '@prox-ops/operations/deletion/proof';
 import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import type { ClusterAccess } from '@prox-ops/operations/runtime/contract/contract';
+import { refusalsAbout } from '@prox-ops/operations/runtime/findings/refusal';
 import type * as pulumi from '@pulumi/pulumi';
 import { textIn, awaitOutput, resourceHook } from './hooks';
 
@@ -56,9 +57,11 @@ export function ownerGuards(access: pulumi.Output<ClusterAccess>, nodes: DoomedV
       const answer = await (isNew ? askOnce(talos, address) : awaitCaCertificates(talos, address, realClock));
       const others = differingCas(answer, caCertificatesIn(configuration));
       if (others.length > 0)
-        throw new Error(
-          `${differingCasText(`The machine at ${address}`, others)}\nNext: ${takingNewSecrets(others).text}`,
-        );
+        throw refusalsAbout('node')('other-authorities', {
+          object: address,
+          message: differingCasText(`The machine at ${address}`, others),
+          remedy: takingNewSecrets(others).text,
+        }).spelledOut();
     });
     await Promise.all(refusals);
   });

@@ -5,7 +5,6 @@ import type { GuardedNode, OneByOne } from '@prox-ops/operations/methods/setting
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import * as pulumi from '@pulumi/pulumi';
 import type { NextMachine } from '@prox-ops/operations/runtime/contract/contract';
-import { withRemedy } from '@prox-ops/operations/runtime/findings/refusal';
 import { type HarmfulStep, permissionIn, requirePermission } from '@prox-ops/operations/step/permitted';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { resourceHook, awaitOutput, textIn } from './hooks';
@@ -48,13 +47,8 @@ export function settingsGuards(
   };
 }
 
-/** The engine shows only the message of a hook's error. */
 function refuseUnplanned(node: string, harm: HarmfulStep): void {
-  try {
-    requirePermission(node, harm, permissionIn(process.env, node));
-  } catch (error) {
-    throw new Error(withRemedy(error));
-  }
+  requirePermission(node, harm, permissionIn(process.env, node));
 }
 
 /** Whether the VM would get other options for these properties. A default that is only spelled out does not count. */

@@ -1,6 +1,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
+import { withNext } from '@prox-ops/operations/runtime/words';
 
 /** The program's sources. The engine runs what `npm run build` made of them. */
 const SOURCES = ['index.ts', 'components', 'config'];
@@ -16,7 +17,11 @@ export function oldBuild(root: string): string | undefined {
   const built = changedAt(join(root, 'build/tsconfig.product.tsbuildinfo'));
   const newer = SOURCES.flatMap((path) => files(root, path)).find((path) => changedAt(join(root, path)) > built);
   if (newer === undefined) return undefined;
-  return `The update would ignore your change of ${newer}, because build/ is older. Nothing was changed. Next: npm run build`;
+  return withNext(
+    `The update would ignore your change of ${newer}, because build/ is older. Nothing was changed.`,
+    'npm run build',
+    ' ',
+  );
 }
 
 /** A missing file never changed. */

@@ -17,7 +17,7 @@ export class ProxOpsError extends Error {
     message: string,
     /** The exit code of the command. */
     readonly exitCode: ExitCode = ExitCode.error,
-    /** What blocks it. Empty if it has failed for another reason. */
+    /** What blocks it, or has stopped one of its steps. Empty if it has failed for another reason. */
     readonly findings: Finding[] = [],
   ) {
     super(message);

@@ -10,14 +10,29 @@ export function failureOf(command: string, ended: EndedCommand): ProxOpsError {
   const { events, error, stop } = ended;
   const record = recordOf(events);
   const exitCode = exitCodeOf(ended);
-  const preflight = events.findLast((event) => event.type === 'preflight');
-  const blockers = exitCode === ExitCode.blocked ? (preflight?.blockers as ProxOpsError['findings']) : [];
+
   const aborted = stop?.by === 'signal' ? abortedText(command, stop.reason) : undefined;
   const said = [aborted, error?.message ?? endingText(ended, record)].filter(Boolean).join('\n');
   const message = said || lastResort(command, ended, exitCode);
-  const failure = new ProxOpsError(message, exitCode, error?.findings.length ? error.findings : blockers);
+  const failure = new ProxOpsError(message, exitCode, findingsIn(ended, record, exitCode));
   const { by: stoppedBy, ...details } = stop ?? {};
   return Object.assign(failure, { record, stoppedBy, ...details });
+}
+
+/** Those of the command's error, of the nodes that have failed, of the run's end or of its plan: the first that has any. */
+function findingsIn(
+  { events, error }: EndedCommand,
+  { nodes }: RunRecord,
+  exitCode: ExitCode,
+): ProxOpsError['findings'] {
+  const failed = new Set(nodes.filter(({ done }) => !done).map(({ name }) => name));
+  const sources = [
+    error?.findings,
+    events.flatMap((event) => (event.type === 'node.finished' && failed.has(event.node) ? (event.findings ?? []) : [])),
+    events.findLast((event) => event.type === 'run.finished')?.findings,
+    exitCode === ExitCode.blocked ? events.findLast((event) => event.type === 'preflight')?.blockers : [],
+  ];
+  return (sources.find((findings) => findings?.length) ?? []) as ProxOpsError['findings'];
 }
 
 export function abortedError(command: string, reason: unknown): ProxOpsError {

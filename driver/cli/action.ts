@@ -3,9 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runEnvironment, type RunningCommand } from '@prox-ops/operations/runtime/contract/runContext';
 import { useRunFolder } from '@prox-ops/operations/runtime/processes/runFolder';
+import { findingsOf } from '@prox-ops/operations/runtime/findings/refusal';
 import type { Command } from 'commander';
 import { warn } from '../../tools/print';
-import { Blocked, ExitCode, exitCodeOfError, shownText } from '../run/exit';
+import { ExitCode, exitCodeOfError, shownText } from '../run/exit';
 import { typedOption } from '../run/format';
 import { callingScript } from '../run/script';
 import { reportActivity } from '../show/activity';
@@ -74,7 +75,7 @@ export async function reportFailure(error: unknown): Promise<void> {
   const [message, script] = [secrets.clean(shownText(error)), callingScript()];
   if (script) {
     const { published } = await import('@prox-ops/operations/runtime/findings/published');
-    const findings = error instanceof Blocked ? secrets.clean(error.findings.map(published)) : [];
+    const findings = secrets.clean(findingsOf(error).map(published));
     script.send({ type: 'error', message, findings });
   } else warn(`prox-ops: ${message}`);
   process.exitCode = exitCodeOfError(error);

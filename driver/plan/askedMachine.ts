@@ -1,7 +1,7 @@
 import { holds, type Node } from '@prox-ops/operations/clients/kubernetesObjects';
 import { unreachableNodeSubject, type AskedMachine } from '@prox-ops/operations/node/unlessDown';
 import { onError } from '@prox-ops/operations/runtime/errors';
-import { Refusal, withRemedy } from '@prox-ops/operations/runtime/findings/refusal';
+import { Refusal, withRemedy, findingsOf } from '@prox-ops/operations/runtime/findings/refusal';
 import type { StackConfig } from '../../config/schema';
 import { connectKubernetes } from '../engine/access/access';
 import type { ReadableStack } from '../engine/state/directRead';
@@ -21,5 +21,5 @@ export function askedMachine(stack: ReadableStack, config: StackConfig, state: S
 
 /** For `catch`: a machine that should answer, and does not, blocks the command. */
 export const blockIfUnreachable: (error: unknown) => never = onError([Refusal], (error) => {
-  throw new Blocked(withRemedy(error));
+  throw new Blocked(withRemedy(error), findingsOf(error));
 });

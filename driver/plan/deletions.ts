@@ -34,6 +34,7 @@ import { isUsersChange } from '../engine/pulumi/changes';
 import { doubtText, type InterruptedCreation } from '../engine/vms/interruptedCreations';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
+import { concerns, aboutVm } from '@prox-ops/operations/runtime/findings/subject';
 import { OTHER_TEMPLATE_IDS } from '@prox-ops/operations/preflight/rules/proxmox/proxmox';
 
 type Plan = Pick<RollPlan, 'nodes' | 'changes'>;
@@ -112,11 +113,12 @@ export function withoutLeftovers(remaining: RollPlan['remaining'], deletions: De
 
 /**
  * Whether an update of the whole stack has left only those. The engine deletes last, so all its other changes have succeeded.
- * @param failure the message of its error.
+ * @param failure the findings of its error.
  */
-export function hasLeftOnlyLeftovers({ remaining, deletions = [] }: RollPlan, failure: string): boolean {
+export function hasLeftOnlyLeftovers({ remaining, deletions = [] }: RollPlan, failure: readonly Finding[]): boolean {
   const isRefused = (one: Deletion): boolean =>
-    isUnreachableTemplate(one) && failure.includes(`${vmText(one.vm)} is not deleted`);
+    isUnreachableTemplate(one) &&
+    failure.some((finding) => finding.code === 'vm-not-deletable' && concerns(finding, aboutVm(one.vm.vmId)));
   return deletions.some(isRefused) && !remaining.some(isOnlyDeleted);
 }
 

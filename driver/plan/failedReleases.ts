@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import type { StackConfig } from '../../config/schema';
 import type { Project } from '../engine/project/project';
 import { StackNote } from '../engine/state/stackNote';
@@ -71,5 +72,7 @@ export function refuseFailedReleases(
   const refusal = isUnattended
     ? 'An unattended run does not try that release again.'
     : 'That release has failed twice on the same node, so no run tries it again.';
-  return [...met.map(rolledBackText), `${refusal} Next: set another release, or to try it again: ${clear}`].join('\n');
+  return [...met.map(rolledBackText), withNext(refusal, `set another release, or to try it again: ${clear}`, ' ')].join(
+    '\n',
+  );
 }

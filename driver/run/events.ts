@@ -51,6 +51,8 @@ const finding = z.object({
     .describe('the diagnosis that it follows from'),
 });
 
+const findings = z.array(finding).exactOptional().describe('what has stopped it, each with its code and way out');
+
 const actor = z.object({
   name: z.string(),
   source: z.string().describe('source of the name: an environment variable, or login'),
@@ -152,7 +154,7 @@ export const runEvent = z.discriminatedUnion('type', [
     message: z.string(),
     detail: z.enum(DETAILS).optional().describe('the step log leaves it out, or shows it only if the wait lasts'),
   }),
-  event('node.finished', 'the change of a node has ended', { node, outcome, ms, message }),
+  event('node.finished', 'the change of a node has ended', { node, outcome, ms, message, findings }),
   event('notice', 'a problem that does not stop the run, such as a notification that could not be sent', {
     subject: z.string(),
     message: z.string(),
@@ -167,6 +169,7 @@ export const runEvent = z.discriminatedUnion('type', [
     ms,
     exitCode: z.number().int(),
     message,
+    findings,
   }),
 ]);
 

@@ -4,6 +4,7 @@ import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { Environment } from '@prox-ops/operations/runtime/contract/runContext';
 import { ended } from '@prox-ops/operations/runtime/words';
+import { findingsOf } from '@prox-ops/operations/runtime/findings/refusal';
 import { ExitCode } from './exitCode';
 
 export { ExitCode, messageOf };
@@ -26,6 +27,8 @@ export class CommandError extends Error {
   constructor(
     message: string,
     readonly exitCode: ExitCode = ExitCode.error,
+    /** What the message reports, for the event log and a script. */
+    readonly findings: readonly Finding[] = [],
   ) {
     super(message);
     this.name = 'CommandError';
@@ -57,12 +60,8 @@ export function notConfirmed(): StoppedBeforeChange {
 
 /** The command cannot continue now. */
 export class Blocked extends StoppedBeforeChange {
-  constructor(
-    message: string,
-    /** The blockers that the message lists, for a script. */
-    readonly findings: readonly Finding[] = [],
-  ) {
-    super(message, ExitCode.blocked);
+  constructor(message: string, findings: readonly Finding[] = []) {
+    super(message, ExitCode.blocked, findings);
   }
 }
 
@@ -72,8 +71,11 @@ export function exitCodeOfError(error: unknown): ExitCode {
 
 /** For `catch`: an error of these kinds ends the command with this text and this exit code. */
 export function failAs(kinds: ErrorClass[], exitCode: ExitCode, text = (why: string) => why) {
-  return onError(kinds, ({ message }): never => {
-    throw exitCode === ExitCode.blocked ? new Blocked(text(message)) : new CommandError(text(message), exitCode);
+  return onError(kinds, (error): never => {
+    const [message, findings] = [text(error.message), findingsOf(error)];
+    throw exitCode === ExitCode.blocked
+      ? new Blocked(message, findings)
+      : new CommandError(message, exitCode, findings);
   });
 }
 

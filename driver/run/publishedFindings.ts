@@ -23,3 +23,8 @@ export function preflightEvent(
 ): PreflightEvent {
   return { type: 'preflight', ...publishedFindings(findings), replicas };
 }
+
+/** The field `findings` of an event that ends a change or a run. It is absent without any. */
+export function findingsField(findings: readonly Finding[] = []): { findings?: PublishedFinding[] } {
+  return findings.length > 0 ? { findings: findings.map(published) } : {};
+}

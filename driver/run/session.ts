@@ -1,6 +1,8 @@
 import { actor } from './actor';
 import { ExitCode, exitCodeOfError, messageOf, StoppedBeforeChange, endingOf } from './exit';
+import { findingsField } from './publishedFindings';
 import type { RunLog } from './runLog';
+import { findingsOf } from '@prox-ops/operations/runtime/findings/refusal';
 
 /** The context of a running command that changes something. */
 export interface RunSession {
@@ -30,9 +32,21 @@ export async function withFinishedEvent(
 ): Promise<ExitCode> {
   const started = Date.now();
   const hasLogged = (type: string): boolean => log.events.some((event) => event.type === type);
-  const finish = (outcome: 'done' | 'stopped' | 'failed', exitCode: ExitCode, message?: string): void => {
+  const finish = (
+    outcome: 'done' | 'stopped' | 'failed',
+    exitCode: ExitCode,
+    message?: string,
+    error?: unknown,
+  ): void => {
     if (hasLogged('run.finished')) return;
-    log.emit({ type: 'run.finished', outcome, ms: Date.now() - started, exitCode, message });
+    log.emit({
+      type: 'run.finished',
+      outcome,
+      ms: Date.now() - started,
+      exitCode,
+      message,
+      ...findingsField(findingsOf(error)),
+    });
   };
   try {
     const ending = await act();
@@ -47,7 +61,7 @@ export async function withFinishedEvent(
       return ExitCode.interrupted;
     }
     if (error instanceof StoppedBeforeChange) error.followsChanges = log.hasChanged();
-    finish('failed', exitCodeOfError(error), endingOf(error));
+    finish('failed', exitCodeOfError(error), endingOf(error), error);
     throw error;
   }
 }

@@ -6,6 +6,7 @@ import { messageOf } from '@prox-ops/operations/runtime/errors';
 import { WriteFailed } from '@prox-ops/operations/runtime/files/fileProblems';
 import { withPulumi } from '@prox-ops/operations/runtime/findings/remedy';
 import { toolErrorLine } from '@prox-ops/operations/runtime/processes/toolError';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import { backendFolder, deploymentIn, StateFolder, type StoredDeployment } from './folder';
 import { watchState } from './lastWhole';
 import { releaseReserve, requireRoom } from './reserve';
@@ -72,8 +73,11 @@ function askPulumi<T>(cwd: string, args: string[]): T {
   } catch (error) {
     const reason = toolErrorLine((error as { stderr?: string }).stderr || messageOf(error));
     throw new UnreadableState(
-      `The update has not begun, because it could not check whether the state is from a newer prox-ops (${reason}). ` +
-        `Next: ${withPulumi('pulumi up')}`,
+      withNext(
+        `The update has not begun, because it could not check whether the state is from a newer prox-ops (${reason}).`,
+        withPulumi('pulumi up'),
+        ' ',
+      ),
     );
   }
 }

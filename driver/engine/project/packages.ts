@@ -1,5 +1,6 @@
 import { outdatedSdk, versionInProject } from '../../../config/run/projectPackages';
 import { Blocked, CommandError } from '../../run/exit';
+import { withNext } from '@prox-ops/operations/runtime/words';
 
 export function refuseOutdatedSdk(directory: string): void {
   const refusal = outdatedSdk(directory);
@@ -11,6 +12,10 @@ export function requirePackages(directory: string): void {
   refuseOutdatedSdk(directory);
   if (versionInProject('@prox-ops/operations', directory) === undefined)
     throw new CommandError(
-      `The package @prox-ops/operations is not installed in ${directory}. prox-ops does not work with pnpm or Yarn. Next: npm install`,
+      withNext(
+        `The package @prox-ops/operations is not installed in ${directory}. prox-ops does not work with pnpm or Yarn.`,
+        'npm install',
+        ' ',
+      ),
     );
 }

@@ -7,7 +7,7 @@ import {
 import { TEARDOWN } from '@prox-ops/operations/runtime/contract/teardown';
 import type { StepError } from '@prox-ops/operations/runtime/findings/refusal';
 import { runningCommand } from '@prox-ops/operations/runtime/findings/remedy';
-import { splitData } from '@prox-ops/operations/step/stepError';
+import { splitData } from '@prox-ops/operations/runtime/findings/throughEngine';
 import type { EngineEvent, Stack, UpOptions } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
 import { toolError } from '@prox-ops/operations/runtime/processes/toolError';
@@ -26,6 +26,7 @@ import { backendPorts, clusterPorts } from '../access/ports';
 import { migrationsIn, readState, outdatingReads } from '../state/state';
 import type { NodePermission } from '@prox-ops/operations/runtime/contract/permission';
 import type { ConfirmedDeletions } from '@prox-ops/operations/runtime/contract/consent';
+import { type Finding, distinctFindings } from '@prox-ops/operations/runtime/findings/finding';
 import { keptFile } from '../../../config/reading/keptFiles';
 import { clonesIn } from '../vms/platforms';
 import { undecidedIn } from '../vms/manualChanges';
@@ -78,8 +79,9 @@ export class UpdateError extends CommandError {
     readonly urn: string | undefined,
     /** The error of the step, if nothing else has failed. */
     readonly stopped?: StepError,
+    findings: readonly Finding[] = [],
   ) {
-    super(message);
+    super(message, ExitCode.error, findings);
     this.name = 'UpdateError';
   }
 }
@@ -236,12 +238,14 @@ class FailureCollector {
   private readonly messages: string[] = [];
   private urn: string | undefined;
   private stopped: StepError | undefined;
+  private readonly findings: Finding[] = [];
 
   add(event: EngineEvent): void {
     const diagnostic = event.diagnosticEvent;
     if (diagnostic?.severity === 'error') {
-      const { message, stopped } = splitData(withoutColourCodes(diagnostic.message));
+      const { message, findings, stopped } = splitData(withoutColourCodes(diagnostic.message));
       this.messages.push(message);
+      this.findings.push(...findings);
       this.stopped ??= stopped;
     }
     const violation = event.policyEvent;
@@ -254,7 +258,12 @@ class FailureCollector {
     const reported = this.messages.filter((message) => !/^(update|preview) failed$/i.test(message.trim()));
     const messages = [...new Set(plainFailure(reported, cause.message))];
     const text = messages.length > 0 ? firstOf(messages) : toolError(splitData(cause.message).message);
-    return new UpdateError(text, this.urn, messages.length === 1 ? this.stopped : undefined);
+    return new UpdateError(
+      text,
+      this.urn,
+      messages.length === 1 ? this.stopped : undefined,
+      distinctFindings(this.findings),
+    );
   }
 }
 

@@ -1,9 +1,14 @@
 import { readFileSync, statSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import { type CommandError, StoppedBeforeChange } from '../../run/exit';
 
-const NEXT = 'The current steps may be half done. Next: run the same command again, it continues from there.';
+const NEXT = withNext(
+  'The current steps may be half done.',
+  'run the same command again, it continues from there.',
+  ' ',
+);
 
 /** The message of `engineCommand` when a signal ended the CLI. */
 export function endedBy(command: string, signal: NodeJS.Signals): string {

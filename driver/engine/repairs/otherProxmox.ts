@@ -13,6 +13,7 @@ import { Blocked } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
 import { clusterPorts } from '../access/ports';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { withNext } from '@prox-ops/operations/runtime/words';
 
 export interface ProxmoxVms {
   proxmox: ProxmoxClient;
@@ -57,9 +58,10 @@ export async function refuseOtherProxmox(stack: Stack, state: StackState, found:
     ({ name, vmId, address }) => `  VM ${vmId} (${name}), but its machine answers at ${address}`,
   );
   throw new Blocked(
-    `These VMs are missing on ${found.proxmox.endpoint}.\n${missing.join('\n')}\n` +
-      'Next: if this is another Proxmox, correct proxmox.endpoint in the stack file. If a VM was restored with another id, ' +
-      'restore it with its own. If its name and UUID were changed, change them back. If its host left the Proxmox cluster, shut that host down',
+    withNext(
+      `These VMs are missing on ${found.proxmox.endpoint}.\n${missing.join('\n')}`,
+      'if this is another Proxmox, correct proxmox.endpoint in the stack file. If a VM was restored with another id, restore it with its own. If its name and UUID were changed, change them back. If its host left the Proxmox cluster, shut that host down',
+    ),
   );
 }
 

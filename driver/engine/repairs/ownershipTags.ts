@@ -9,7 +9,7 @@ import { ATTACHED, diskOfHolder, fileIn, volumeOwnerId } from '@prox-ops/operati
 import { checkDeletion, type VmWithConfig, type Witnesses } from '@prox-ops/operations/deletion/check';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
-import { counted } from '@prox-ops/operations/runtime/words';
+import { counted, withNext } from '@prox-ops/operations/runtime/words';
 import { OWN_DESCRIPTION } from '@prox-ops/operations/vmOptions/vmOptions';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { Blocked } from '../../run/exit';
@@ -171,8 +171,10 @@ class Tagger {
       if (!(error instanceof ProxmoxError)) throw error;
       if (error.status === 403)
         throw new Blocked(
-          `Proxmox refuses the ownership tag of VM ${row.vmid} as ours, and would refuse a new VM with that tag, too ` +
-            `(${error.message}).\nNext: give the API token the privileges that this command names: ${proxOps('config check --online')}`,
+          withNext(
+            `Proxmox refuses the ownership tag of VM ${row.vmid} as ours, and would refuse a new VM with that tag, too (${error.message}).`,
+            `give the API token the privileges that this command names: ${proxOps('config check --online')}`,
+          ),
         );
       this.refusals.push(`VM ${row.vmid} gets its ownership tag in a later run (${error.message})`);
     }

@@ -10,6 +10,7 @@ import { describeOutdatedState } from '@prox-ops/operations/diagnosis/clusterRow
 import type { NewerRelease, UnknownVm } from '@prox-ops/operations/diagnosis/facts';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { onError } from '@prox-ops/operations/runtime/errors';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
 import semver from 'semver';
 import { hasProxmox } from '../../../config/nodes/metal';
@@ -63,14 +64,14 @@ export async function refuseStaleState(view: StackView<Stack>): Promise<void> {
     otherCaFindings(stack, state),
     hasProxmox(config) && state.isBuilt() ? proxmox.list().catch(onError([ProxmoxError], () => [])) : [],
   ]);
-  if (other) throw new Blocked(`${other.message}\nNext: ${other.next?.text}`);
+  if (other) throw new Blocked(withNext(other.message, other.next?.text), [other]);
   const first = findings.find(({ severity }) => severity === 'blocker');
-  if (first) throw new Blocked(`${first.message}\nNext: ${first.next?.text}`);
+  if (first) throw new Blocked(withNext(first.message, first.next?.text), [first]);
   // The preflight asks Kubernetes about the VMs of the stack file.
   const unknown = unknownVms(state, config, rows, []);
   if (unknown.length === 0) return;
   const { message, next: way } = describeOutdatedState([], unknown);
-  throw new Blocked(`${message}\nNext: ${way.text}`);
+  throw new Blocked(withNext(message, way.text));
 }
 
 /** @param live the options of the guest with the node's VM id. */

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
 import { withPulumi } from '@prox-ops/operations/runtime/findings/remedy';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import { COMPRESSIONS } from '../../../config/run/state/folder';
 import { Blocked } from '../../run/exit';
 import type { BackendFiles } from '../locks/files';
@@ -15,9 +16,11 @@ const LAYOUT = '.pulumi/meta.yaml';
 export async function requireCurrentLayout(files: BackendFiles): Promise<void> {
   if (/^version: *[1-9]/m.test((await files.read(LAYOUT)) ?? '')) return;
   throw new Blocked(
-    `The state has the layout of Pulumi before 3.61: ${LAYOUT} does not have version 1. ` +
-      'Only a Pulumi CLI up to 3.274.1 can convert it. ' +
-      `Next: ${withPulumi('pulumi state upgrade')}`,
+    withNext(
+      `The state has the layout of Pulumi before 3.61: ${LAYOUT} does not have version 1. Only a Pulumi CLI up to 3.274.1 can convert it.`,
+      withPulumi('pulumi state upgrade'),
+      ' ',
+    ),
   );
 }
 

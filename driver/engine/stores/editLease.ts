@@ -5,6 +5,7 @@ import { STATE_LEASE_NAME } from '@prox-ops/operations/clients/permissions';
 import type { Clock } from '@prox-ops/operations/runtime/contract/contract';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { type PollResult, until } from '@prox-ops/operations/runtime/time/waiting';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { CommandError, ExitCode } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
@@ -77,7 +78,11 @@ export async function underLease(
       ),
     onWaiting: () => report('waiting for another run to write the state'),
     onTimeout: () => {
-      const message = 'Other runs keep writing the state, so this one has not. Next: run the same command again';
+      const message = withNext(
+        'Other runs keep writing the state, so this one has not.',
+        'run the same command again',
+        ' ',
+      );
       throw new CommandError(message, ExitCode.held);
     },
   });

@@ -6,6 +6,7 @@ import type { StackLock, StackLocks } from '../locks/store';
 import { backendPorts } from '../access/ports';
 import { exportWithCli } from '../state/unreadableState';
 import { type StateEdit, ofWholeState, type StateStore } from './store';
+import { withNext } from '@prox-ops/operations/runtime/words';
 
 /** A folder or an S3 bucket. The stack's lock is held from the read to the write, so no other run can change the state. */
 export function storeInFiles(stack: Stack, locks: StackLocks): StateStore {
@@ -42,7 +43,11 @@ async function takeLock(store: StackLocks): Promise<StackLock> {
   if (!other) return own;
   await store.remove(own);
   throw new StoppedBeforeChange(
-    `Another run took the stack's lock at the same time: ${processOf(other)}. Next: run the same command again`,
+    withNext(
+      `Another run took the stack's lock at the same time: ${processOf(other)}.`,
+      'run the same command again',
+      ' ',
+    ),
     ExitCode.held,
   );
 }

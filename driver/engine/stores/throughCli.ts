@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
 import { privateFolder } from '@prox-ops/operations/runtime/files/privateFolder';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import type { Deployment, Stack } from '@pulumi/pulumi/automation';
 import { ConcurrentUpdateError } from '@pulumi/pulumi/automation/errors';
 import { CommandError, ExitCode } from '../../run/exit';
@@ -85,5 +86,5 @@ function isSameWrite(one: ExportedState, other: ExportedState): boolean {
 }
 
 function held(what: string): CommandError {
-  return new CommandError(`${what} Next: run the same command again when that run has ended`, ExitCode.held);
+  return new CommandError(withNext(what, 'run the same command again when that run has ended', ' '), ExitCode.held);
 }

@@ -9,7 +9,7 @@ import { isPlaceholder, looksLikeOurs } from '@prox-ops/operations/deletion/iden
 import { deleteVm, deletionRefusal } from '@prox-ops/operations/deletion/refusal';
 import { type ConfirmedDeletions, type Consent, NO_CONSENT } from '@prox-ops/operations/runtime/contract/consent';
 import { onError } from '@prox-ops/operations/runtime/errors';
-import { Refusal, withRemedy } from '@prox-ops/operations/runtime/findings/refusal';
+import { Refusal, withRemedy, findingsOf } from '@prox-ops/operations/runtime/findings/refusal';
 import { type Finding, findingsAbout, type WayOut } from '@prox-ops/operations/runtime/findings/finding';
 import { LOST_STATE } from '@prox-ops/operations/runtime/findings/runbooks';
 import type { Stack } from '@pulumi/pulumi/automation';
@@ -50,7 +50,7 @@ interface Search {
 }
 
 const asBlocked = onError([Refusal], (error): never => {
-  throw new Blocked(withRemedy(error));
+  throw new Blocked(withRemedy(error), findingsOf(error));
 });
 
 /**

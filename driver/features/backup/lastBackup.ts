@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { z } from 'zod';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import type { Project } from '../../engine/project/project';
 import { StackNote } from '../../engine/state/stackNote';
 import { duration } from '../../run/format';
@@ -28,5 +29,5 @@ export function ageText(created: string, now = Date.now()): string {
 export function lastBackupText(last: LastBackup | undefined, now = Date.now()): string {
   return last
     ? `Backup: ${ageText(last.created, now)}, ${last.address}`
-    : `Backup: none. Next: ${proxOps('backup FILE')}`;
+    : withNext('Backup: none.', proxOps('backup FILE'), ' ');
 }

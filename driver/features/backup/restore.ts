@@ -34,6 +34,7 @@ import { ownerByTag, ownerHash } from '@prox-ops/operations/clients/proxmox/owne
 import { tagsIn } from '@prox-ops/operations/clients/proxmox/options';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import { ownCaCertificates, ownerIn } from '../../engine/state/owner';
 import { parseDocument } from 'yaml';
 import { proxmoxOf } from '../../engine/access/clients';
@@ -189,7 +190,7 @@ async function openProject(
     for (const note of [...notes, privateFolderText(project.directory)]) report(note);
     const warning = 'Warning: the archive is from before a rotation of the CAs.';
     if (isRotated) report(`${warning} The newer ones in the state are kept.`);
-    else if (isRefused) report(`${warning} Next: ${proxOps('secrets accept --talosconfig FILE')}`);
+    else if (isRefused) report(withNext(warning, proxOps('secrets accept --talosconfig FILE'), ' '));
     return stack;
   } catch (error) {
     undo();
@@ -213,10 +214,10 @@ async function writeSnapshot(directory: string, { manifest, etcd }: Archive): Pr
 
 function withoutProxmox({ directory, stackName }: Project, { message }: Error): CommandError {
   return new CommandError(
-    `The files are restored, but the state must be compared with Proxmox first: ${message}\n` +
-      `Next: if the token has changed, write it to ${savedAccess(directory, stackName).token}, or replace the secret ` +
-      'proxmoxToken if the stack file has it. For a new Proxmox, also ' +
-      'correct proxmox.endpoint and proxmox.certificate in the stack file. Then run the same command again',
+    withNext(
+      `The files are restored, but the state must be compared with Proxmox first: ${message}`,
+      `if the token has changed, write it to ${savedAccess(directory, stackName).token}, or replace the secret proxmoxToken if the stack file has it. For a new Proxmox, also correct proxmox.endpoint and proxmox.certificate in the stack file. Then run the same command again`,
+    ),
     ExitCode.blocked,
   );
 }

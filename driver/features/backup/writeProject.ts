@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { isEmptied, isLost } from '@prox-ops/operations/runtime/files/fileProblems';
 import { replaceFile } from '@prox-ops/operations/runtime/files/replaceFile';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import { parseDocument } from 'yaml';
 import { namedBackend, projectBackend, requireBackend, shownBackend } from '../../engine/project/backend';
 import { passphraseIn } from '../../engine/project/passphrase';
@@ -18,8 +19,11 @@ import { OWN_FOLDER, OWN_PATHS } from '../../../config/run/ownFolder';
 
 export function otherCluster({ manifest }: Archive, found: string, next = 'use an empty folder'): Blocked {
   return new Blocked(
-    `The archive is of cluster ${manifest.cluster} (Talos CA ${manifest.authority}), but ${found}. ` +
-      `Next: use another archive, or ${next}`,
+    withNext(
+      `The archive is of cluster ${manifest.cluster} (Talos CA ${manifest.authority}), but ${found}.`,
+      `use another archive, or ${next}`,
+      ' ',
+    ),
   );
 }
 
@@ -55,8 +59,11 @@ export async function checkFolder(project: Project, archive: Archive, environmen
   const isLoggedIn = shownBackend(namedBackend(directory, variables)?.url ?? '') === backend;
   if (!backend.startsWith('file:') && !environment.PULUMI_BACKEND_URL && !inProject && !isLoggedIn)
     throw new Blocked(
-      `The state of this cluster is in ${backend}. Next: log in there, or set ` +
-        'PULUMI_BACKEND_URL to that, or to a new place if it is lost',
+      withNext(
+        `The state of this cluster is in ${backend}.`,
+        'log in there, or set PULUMI_BACKEND_URL to that, or to a new place if it is lost',
+        ' ',
+      ),
     );
 }
 

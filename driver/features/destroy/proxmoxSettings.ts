@@ -1,8 +1,8 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import type { VmMemberships } from '@prox-ops/operations/clients/proxmox/memberships';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import { Refusal } from '@prox-ops/operations/runtime/findings/refusal';
-import { withNext } from '@prox-ops/operations/runtime/findings/remedy';
+import { Refusal, findingsOf } from '@prox-ops/operations/runtime/findings/refusal';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import { outwaitVmLock } from '@prox-ops/operations/clients/proxmox/locks';
 import { waitUntilReleased } from '@prox-ops/operations/vm/memberships';
 import { membershipNeeds, missingPrivileges, privilegesOn, type TokenAccess } from '../../plan/privileges';
@@ -45,6 +45,7 @@ export async function removeMemberships(memberships: VmMemberships, vmIds: numbe
     throw new CommandError(
       withNext(message, error instanceof Refusal ? error.advice : undefined, ' '),
       ExitCode.blocked,
+      findingsOf(error),
     );
   }
 }

@@ -61,7 +61,7 @@ export async function planTeardown(stack: Stack, config: StackConfig): Promise<T
   refuseForeign(machines);
   for (const { name: node, vmId, host } of machines.filter(({ found, ownsDisks }) => found === 'ours' && ownsDisks))
     await refuseSnapshots(proxmox.writer, { node, vmId, host }, 'which that VM owns').catch((error: unknown) => {
-      throw error instanceof Refusal ? new Blocked(withRemedy(error)) : error;
+      throw error instanceof Refusal ? new Blocked(withRemedy(error), error.findings) : error;
     });
   const unreachableHosts = config.proxmox.hosts
     .map(({ name }) => name)

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { orUndefined } from '@prox-ops/operations/runtime/errors';
 import { OWN_FOLDER } from '@prox-ops/operations/runtime/files/privateFolder';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import { noteOwner } from '../../engine/project/copies';
 import { lockOwnerState } from '../../engine/locks/owner';
 import { runEvents, runIds } from '../../run/eventLog';
@@ -75,7 +76,7 @@ function refuseUnfinishedWork(own: string): void {
     );
   // Its record names the snapshot by an absolute path.
   if (namesIn(join(own, 'rebuild')).length > 0)
-    throw new Blocked(`The state was not moved, because a rebuild is not finished. Next: ${proxOps('rebuild')}`);
+    throw new Blocked(withNext('The state was not moved, because a rebuild is not finished.', proxOps('rebuild'), ' '));
 }
 
 function namesIn(folder: string, recursive = false): string[] {

@@ -1,5 +1,5 @@
 import { sumBy } from 'es-toolkit/math/sumBy';
-import { counted } from '@prox-ops/operations/runtime/words';
+import { counted, withNext } from '@prox-ops/operations/runtime/words';
 import { bytesText } from '../../run/format';
 import type { Leftover, LeftoverSurvey } from './leftover';
 import { textTable } from '../../show/table';
@@ -12,7 +12,7 @@ export function surveyText({ leftovers, unknown }: LeftoverSurvey, now: Date): s
   const size = sumBy(orphans, (leftover) => leftover.size ?? 0);
   lines.push(orphans.length === 0 ? 'No orphans.' : `${counted(orphans.length, 'orphan')}, ${bytesText(size)}.`);
   for (const { kind, name, remedy } of leftovers)
-    if (remedy !== undefined) lines.push(`${kind} ${name} is not deleted. Next: ${remedy}`);
+    if (remedy !== undefined) lines.push(withNext(`${kind} ${name} is not deleted.`, remedy, ' '));
   for (const source of unknown) lines.push(`The list may be incomplete, because this could not be read: ${source}`);
   return lines.join('\n');
 }

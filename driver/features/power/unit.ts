@@ -1,4 +1,6 @@
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
+import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
+import { findingsOf } from '@prox-ops/operations/runtime/findings/refusal';
 import type { Ending, Run } from '@prox-ops/operations/procedure/changeNodes';
 import { type Proposal, type ProposingSession, runProposal } from '../../rollout/commands/frame';
 import { CLUSTER_ONLY, type Confirmed } from '../../rollout/common/run';
@@ -29,6 +31,7 @@ export async function changeAsUnit<Given extends Omit<ProposingSession, 'signal'
   const { log } = session;
   const changes = nodes.map(({ name, role, talos }) => ({ name, role, from: talos, to: talos }));
   let why: string | undefined;
+  const findings: Finding[] = [];
   const stop = await runProposal(
     { ...session, signal: signal ?? new AbortController().signal },
     { confirm: () => Promise.resolve(true), permissions: {}, basis: CLUSTER_ONLY, ...proposal, changes },
@@ -39,12 +42,15 @@ export async function changeAsUnit<Given extends Omit<ProposingSession, 'signal'
         signal,
         ...(isLocked && { isLocked }),
         report: (message, name) => log.progress(`${name}: ${message}`),
-        ended: (_name, _ending, message = '') => void (why = message),
+        ended: (_name, _ending, message = '', error) => {
+          why = message;
+          findings.push(...findingsOf(error));
+        },
       };
       const ending = (await half(procedure, confirmed)) ?? 'changed';
       for (const { name } of nodes) logged.ended(name, ending);
       if (ending === 'restored') why = `${why}\nAll nodes are in service again.`;
     },
   );
-  if (stop) throw new CommandError(stop.message ?? why ?? '', stop.exitCode);
+  if (stop) throw new CommandError(stop.message ?? why ?? '', stop.exitCode, findings);
 }

@@ -6,8 +6,8 @@ import { Refusal } from '@prox-ops/operations/runtime/findings/refusal';
 import { stepSettings } from '@prox-ops/operations/runtime/contract/settings';
 import { type PollResult, notResponding, until, WaitTimeout } from '@prox-ops/operations/runtime/time/waiting';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
-import { ended } from '@prox-ops/operations/runtime/words';
-import { proxOps, withNext } from '@prox-ops/operations/runtime/findings/remedy';
+import { ended, withNext } from '@prox-ops/operations/runtime/words';
+import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { planCluster, targetOf } from '../../../config/plan';
 import { type Permissions, preview, update } from '../../engine/pulumi/engine';
 import { NODE_READY_TYPE, type StackState } from '../../engine/state/state';
@@ -55,7 +55,11 @@ async function buildMachines(options: RecoveryOptions, session: RunSession): Pro
   // This update would delete existing nodes, because it leaves them out.
   if (state.resources().some(({ type }) => type === NODE_READY_TYPE))
     throw new Blocked(
-      `The stack still has nodes of a cluster, so etcd cannot be restored from a snapshot. Next: ${proxOps('destroy')}`,
+      withNext(
+        'The stack still has nodes of a cluster, so etcd cannot be restored from a snapshot.',
+        proxOps('destroy'),
+        ' ',
+      ),
     );
   // If an earlier run has already restored etcd, the lease of the rollout in the snapshot must not stop this.
   await preview(stack, { run: { runId: session.runId, planOnly: true, restoresEtcd: true }, policyPacks, signal });
@@ -82,6 +86,7 @@ async function restoreEtcd({ stack, config, snapshot }: RecoveryOptions, { log, 
     throw new CommandError(
       error.advice === undefined ? `${message} ${retry()}` : withNext(message, error.advice, ' '),
       ExitCode.outOfService,
+      error.findings,
     );
   }
 }

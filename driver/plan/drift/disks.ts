@@ -130,9 +130,9 @@ function unprotected({ live }: Sides, { user, volume = '', earlier, obstacle }: 
   return changeBy('move-data-disk', about, message, { keep, undo: { text } });
 }
 
-/** Without the advice to run the same command again. */
-function fixIn({ advice = '' }: NonNullable<LiveDisk['obstacle']>): string {
-  return capitalized(advice.split('\n')[0] ?? '');
+/** Without the advice on how a run continues. */
+function fixIn({ findings: [first] }: NonNullable<LiveDisk['obstacle']>): string {
+  return capitalized(first?.next?.text ?? '');
 }
 
 function missing(sides: Sides, disk: LiveDisk): ManualChange {

@@ -2,6 +2,7 @@ import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import { proxmoxCause } from '@prox-ops/operations/diagnosis/causes';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { unknownOf } from '@prox-ops/operations/runtime/read';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import { hasProxmox } from '../../../config/nodes/metal';
 import type { StackConfig } from '../../../config/schema';
 import { Blocked, type CommandError } from '../../run/exit';
@@ -21,6 +22,6 @@ export async function tokenFindings(token: string, config: StackConfig): Promise
 export function noAccess(error: ProxmoxError, token: string, endpoint: string): CommandError {
   const { message, next: way } = proxmoxCause(unknownOf(error))!;
   return new Blocked(
-    `${message} Its address is ${endpoint}, and the token is ${token.split('=')[0] ?? ''}.\nNext: ${way.text}`,
+    withNext(`${message} Its address is ${endpoint}, and the token is ${token.split('=')[0] ?? ''}.`, way.text),
   );
 }

@@ -4,7 +4,7 @@ import {
   type KustomizationName,
 } from '@prox-ops/operations/systems/flux/suspension';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
-import { ended } from '@prox-ops/operations/runtime/words';
+import { ended, withNext } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { messageOf, CommandError, ExitCode } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
@@ -29,7 +29,10 @@ export class FluxSuspension {
     } catch (error) {
       const why = messageOf(error);
       throw new CommandError(
-        `The run has stopped before the next node, because Flux could not be suspended: ${ended(why)} A part of it may be suspended.\nNext: ${proxOps('roll')}`,
+        withNext(
+          `The run has stopped before the next node, because Flux could not be suspended: ${ended(why)} A part of it may be suspended.`,
+          proxOps('roll'),
+        ),
         ExitCode.blocked,
       );
     }

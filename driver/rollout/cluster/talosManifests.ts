@@ -1,7 +1,7 @@
 import { Refusal } from '@prox-ops/operations/runtime/findings/refusal';
 import { changeOf, compareManifests, type ManifestComponent } from '@prox-ops/operations/manifests/compare';
 import { objectsOf, updateComponent } from '@prox-ops/operations/manifests/update';
-import { ended } from '@prox-ops/operations/runtime/words';
+import { ended, withNext } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { clusterAccess } from '../../engine/access/access';
 import type { RollPlan } from '../../plan/rollPlan';
@@ -54,7 +54,7 @@ export async function plannedComponents(stack: Stack, plan: RollPlan, context: R
 /** One after the other. Call when no node is left to change. @returns why it stopped; undefined if it did not. */
 export async function updateComponents({ stack, log, signal }: Session): Promise<string | undefined> {
   const outdated: ManifestComponent[] = [];
-  const left = `kube-proxy, flannel and CoreDNS may be outdated. Next: ${proxOps('roll')}`;
+  const left = withNext('kube-proxy, flannel and CoreDNS may be outdated.', proxOps('roll'), ' ');
   await bestEffort(log, 'cluster', async () => outdated.push(...(await outdatedComponents(stack))), left);
   for (const component of outdated) {
     const config = await stackConfig(stack);
@@ -69,7 +69,10 @@ export async function updateComponents({ stack, log, signal }: Session): Promise
       await updateComponent(component, { ...waiting, kubernetes, objects: objectsOf(access.kubeconfig) });
     } catch (error) {
       const next = (error instanceof Refusal && error.advice) || proxOps('roll');
-      return `No node is left to change, but ${component.name} could not be updated. ${ended(messageOf(error))}\nNext: ${next}`;
+      return withNext(
+        `No node is left to change, but ${component.name} could not be updated. ${ended(messageOf(error))}`,
+        next,
+      );
     }
   }
   return undefined;

@@ -1,4 +1,5 @@
 import { forSameNodes, proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import { awaitingAdoption, requestToAdopt } from '../../../config/migrations/adopted';
 import { UpdateError } from '../../engine/pulumi/engine';
 import { kubernetesIn } from '../../plan/rolloutContext';
@@ -52,7 +53,11 @@ export async function finishOnly(
     if (kubernetesIn(context)) await cleanUpAfterCrash(session, context.config);
     // The blocker of a drained host names its own way out, and `abort` is refused meanwhile.
     if (left === '' || lease?.host !== undefined) return blockedBy(blocked);
-    const advice = `An earlier run left ${left} out of service, which may be the reason. Next: ${proxOps('abort')} && ${forSameNodes('roll')}`;
+    const advice = withNext(
+      `An earlier run left ${left} out of service, which may be the reason.`,
+      `${proxOps('abort')} && ${forSameNodes('roll')}`,
+      ' ',
+    );
     return blockedBy(`${blocked}\n${advice}`);
   }
   session.log.progress(`${whatIsBlocked(others)} are blocked: this run only finishes ${nodes.join(', ')}`);
@@ -88,7 +93,11 @@ export function endAfterPart(whole: Attempt, part: Part, result: Result): End {
   const { nodes, message: problems, others, continuation } = part;
   const names = nodes.join(', ');
   continuation.note(others);
-  const finished = `This run has only finished ${names}, because ${whatIsBlocked(others)} were blocked. Next: ${continuation.command()}`;
+  const finished = withNext(
+    `This run has only finished ${names}, because ${whatIsBlocked(others)} were blocked.`,
+    continuation.command(),
+    ' ',
+  );
   continuation.end();
   const isFinished = ['done', 'incomplete'].includes(result.outcome);
   // No one reads that advice in time. A new plan shows whether the others are still blocked.

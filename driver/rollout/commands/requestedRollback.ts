@@ -38,6 +38,7 @@ import { unpermittedStepOptions } from '../node/procedureRun';
 import { nodeInputs, type RunningNode, runningNode, runningUnlessDown } from '../node/runningNode';
 import { basisOf, readDigests, type Run, type Session, unstoppable } from '../common/run';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import { recordInState } from '../methods/recordInState';
 import { permissionsUpTo } from '../../plan/permissions';
 import { vmText } from '@prox-ops/operations/deletion/doomed';
@@ -64,7 +65,7 @@ export async function rollBackOnRequest(
   // After a rollback that failed, the other slot is the one with the broken release.
   if (kept !== undefined && state.halfReplacedNodes().includes(name))
     throw new Blocked(
-      `The rollback of ${name} to slot ${kept} is not finished. Next: ${proxOps(`roll --nodes ${name}`)}`,
+      withNext(`The rollback of ${name} to slot ${kept} is not finished.`, proxOps(`roll --nodes ${name}`), ' '),
     );
   const running = await runningUnlessDown(stack, name);
   const release = previousRelease(config, state, name, running?.inputs.release.talos);

@@ -8,6 +8,7 @@ import { recordLateJoins, removeInterruptedVms, revertSettings } from './leftove
 import { attemptAt, endAfterPart, finishBeforeAdoption } from './parts';
 import { rollOut } from './rollOut';
 import { confirm, endIfDone, endIfLate, enforcePolicies, makePlan, preflight, read } from './rollPhases';
+import { findingsField } from '../../run/publishedFindings';
 
 /**
  * Changes every node that differs from the stack file, one after the other, or several workers at a time. No node is changed
@@ -23,8 +24,15 @@ export async function roll(
   const started = Date.now();
   const began = clusterPorts(session.stack).clock.now();
   const first: Attempt = { session, request, caller, began, known, scope: 'whole', confirmed: [] };
-  const { outcome, exitCode, message } = await resultOf(first);
-  session.log.emit({ type: 'run.finished', outcome, ms: Date.now() - started, exitCode, message });
+  const { outcome, exitCode, message, findings } = await resultOf(first);
+  session.log.emit({
+    type: 'run.finished',
+    outcome,
+    ms: Date.now() - started,
+    exitCode,
+    message,
+    ...findingsField(findings),
+  });
   return exitCode;
 }
 

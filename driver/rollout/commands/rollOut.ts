@@ -1,6 +1,6 @@
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { readUnreadyText } from '@prox-ops/operations/workloads/unready';
-import { counted, named } from '@prox-ops/operations/runtime/words';
+import { counted, named, withNext } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { parseKustomizations } from '../../../config/values/kustomizations';
 import type { StackConfig } from '../../../config/schema';
@@ -127,7 +127,11 @@ function done({ run, plan: { downNodes = [] } }: Rollout): Result {
   const [differ, them] = left.length === 1 ? ['differs', 'it'] : ['differ', 'them'];
   const next =
     downNodes.length > 0
-      ? `The remaining changes of all nodes wait for the repair of ${named(downNodes)}. Next: ${proxOps('status')}`
+      ? withNext(
+          `The remaining changes of all nodes wait for the repair of ${named(downNodes)}.`,
+          proxOps('status'),
+          ' ',
+        )
       : `To change ${them}: ${proxOps('roll')}`;
   const message = `${named(left)} still ${differ} from the stack file. ${next}`;
   return { outcome: 'done', exitCode: ExitCode.ok, ...(left.length > 0 && { message }) };
@@ -184,7 +188,7 @@ async function applyRemainingChanges(rollout: Rollout): Promise<Result | undefin
     const deletes = plan.remaining.flatMap(({ node }) => node ?? []);
     await applyUpdate(run, { message, signal, deletes }).catch((error: unknown) => {
       // The plan has warned of that template.
-      if (!(error instanceof UpdateError && hasLeftOnlyLeftovers(plan, error.message))) throw error;
+      if (!(error instanceof UpdateError && hasLeftOnlyLeftovers(plan, error.findings))) throw error;
     });
   }
   await caller.afterLastUpdate(rollout.digests);

@@ -1,4 +1,4 @@
-import { named } from '@prox-ops/operations/runtime/words';
+import { named, withNext } from '@prox-ops/operations/runtime/words';
 import { forSameNodes } from '@prox-ops/operations/runtime/findings/remedy';
 import { openingsFrom, openingText, type MaintenanceWindow, type Opening } from '../../../config/releases/windows';
 import type { PlannedNode } from '../../plan/rollPlan';
@@ -81,7 +81,11 @@ export class Deadline {
     if (needs && !hasProgressed) {
       const final = (found: string, remedy: string): OutOfTime => ({
         isFinal: true,
-        message: `${needs}, but ${found}, so its change has not begun. Next: ${remedy}, or run it yourself: ${forSameNodes('roll')}`,
+        message: withNext(
+          `${needs}, but ${found}, so its change has not begun.`,
+          `${remedy}, or run it yourself: ${forSameNodes('roll')}`,
+          ' ',
+        ),
       });
       if (isLimit || needed > timeLimit * 1000)
         return final(

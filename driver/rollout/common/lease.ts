@@ -8,6 +8,7 @@ import { stackConfig } from '../../stack/stackFile';
 import type { ReadableStack } from '../../engine/state/directRead';
 import { isActive } from '../../engine/access/ports';
 import { messageOf } from '@prox-ops/operations/runtime/errors';
+import { withNext } from '@prox-ops/operations/runtime/words';
 
 /**
  * The cluster's rollout lease. Undefined before the first rollout, and also when the cluster does not answer. The lifecycle
@@ -57,5 +58,5 @@ export async function isLeaseHeldByAnotherRun(
 /** Only its owner knows when the work on a host is done. @throws CommandError while one is drained. */
 export function refuseDrainedHost(lease: RolloutLease | undefined): void {
   if (lease?.host === undefined) return;
-  throw new Blocked(`Host ${lease.host} is drained. Next: ${proxOps(`host resume ${lease.host}`)}`);
+  throw new Blocked(withNext(`Host ${lease.host} is drained.`, proxOps(`host resume ${lease.host}`), ' '));
 }

@@ -1,5 +1,6 @@
 import type { Ending } from '@prox-ops/operations/procedure/changeNodes';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import type { RunEvent } from '../../run/events';
 import { CommandError, ExitCode, StoppedBeforeChange, withExtent } from '../../run/exit';
 import type { RunLog } from '../../run/runLog';
@@ -10,6 +11,8 @@ export interface Result {
   exitCode: ExitCode;
   outcome: Extract<RunEvent, { type: 'run.finished' }>['outcome'];
   message?: string;
+  /** Of the error that has stopped it. */
+  findings?: readonly Finding[];
 }
 
 export function stopped(exitCode: ExitCode, message?: string): Result {
@@ -20,7 +23,8 @@ export function stopped(exitCode: ExitCode, message?: string): Result {
 export function stoppedBy(error: unknown, log: RunLog): Result {
   if (!(error instanceof CommandError)) throw error;
   const isRefusal = error instanceof StoppedBeforeChange;
-  return stopped(error.exitCode, isRefusal ? withExtent(error.message, log.hasChanged()) : error.message);
+  const result = stopped(error.exitCode, isRefusal ? withExtent(error.message, log.hasChanged()) : error.message);
+  return error.findings.length > 0 ? { ...result, findings: error.findings } : result;
 }
 
 export function outOfTime({ isFinal, message }: OutOfTime): Result {

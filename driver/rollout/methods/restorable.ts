@@ -15,6 +15,7 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { recordedCustody } from '@prox-ops/operations/dataDisk/custody';
 import { type LifecycleStep, lifecycleType, STEP, stepsFor } from '@prox-ops/operations/runtime/contract/table';
 import type { NodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import { planCluster, readDescription } from '../../../config/plan';
 import { slotWith } from '../../../config/releases/slots';
 import type { StackConfig } from '../../../config/schema';
@@ -365,7 +366,7 @@ function keptRelease(config: StackConfig, found: NodeStage): NodeInRun {
   const running = runningOf(found);
   if (running === undefined)
     throw new CommandError(
-      `${node} cannot return to service, because the state has no VM for it.\nNext: ${proxOps('roll')}`,
+      withNext(`${node} cannot return to service, because the state has no VM for it.`, proxOps('roll')),
       ExitCode.outOfService,
     );
   const joined = found.joined?.release;

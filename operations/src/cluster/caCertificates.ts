@@ -10,6 +10,7 @@ import { documentsOf } from '../talosForm/documents.js';
 import type { WayOut } from '../runtime/findings/finding.js';
 import { commandAfter, person, withText } from '../runtime/findings/ways.js';
 import { retry } from '../runtime/time/retry.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
 
 /** Where a machine configuration has the certificate of each CA. A worker has only the first two. */
 const PLACES = {
@@ -100,10 +101,11 @@ export function awaitCaCertificates(
       return answer.machine === 'silent' ? { waiting: answer.why } : { done: answer };
     },
     onTimeout: ({ waiting }) => {
-      throw new Error(
-        `The machine at ${address} got no configuration, because it does not show its CAs: ${ended(waiting)}\n` +
-          `Next: find out why it does not answer: ${proxOps('status')}`,
-      );
+      throw refusalsAbout('reachability')('unreachable', {
+        object: address,
+        message: `The machine at ${address} got no configuration, because it does not show its CAs: ${ended(waiting)}`,
+        remedy: `find out why it does not answer: ${proxOps('status')}`,
+      }).spelledOut();
     },
   });
 }

@@ -20,6 +20,8 @@ import {
   sharedStorages,
   volumeAfterMove,
 } from './holder.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutNode, aboutVm } from '../runtime/findings/subject.js';
 
 /**
  * Finds the node's data disk, or creates it. Safe to repeat after a killed run, and after the state was lost.
@@ -91,27 +93,32 @@ async function refuseOtherUser(api: Api, rows: ProxmoxRow[], order: DataDiskOrde
   const next = tagsIn(tags).includes(cluster)
     ? `give this cluster another cluster.name. Or delete VM ${vmid}, if it is an earlier VM of this node`
     : other.detach;
-  throw new Error(`${sharedDiskText(node, volume ?? '', other.row)} No disk was changed.\nNext: ${next}`);
+  throw refusalsAbout('storage')('data-disk-not-transferable', {
+    ...aboutNode(node),
+    message: `${sharedDiskText(node, volume ?? '', other.row)} No disk was changed.`,
+    remedy: next,
+  }).spelledOut();
 }
 
 /** A holder outlives the secrets of its cluster. Passing it over would give the node an empty disk. */
 function refuseOtherCluster(order: DataDiskOrder, { vmid, node: host, tags }: ProxmoxRow): void {
   if (ownerByTag(tagsIn(tags), order.owner, vmid) !== 'other cluster') return;
-  throw new Error(
-    `VM ${vmid} (${diskHolderName(order)}) keeps the data disk of ${order.node} for a cluster with this name and other secrets. ` +
-      'No disk was changed.\nNext: if that cluster still exists, give this one another cluster.name.\n' +
-      `To give the disk to this cluster instead, run on ${host}: qm set ${vmid} --tags '${holderTags(order, vmid).join(';')}'`,
-  );
+  throw refusalsAbout('storage')('data-disk-holder-changed', {
+    ...aboutVm(vmid),
+    message: `VM ${vmid} (${diskHolderName(order)}) keeps the data disk of ${order.node} for a cluster with this name and other secrets. No disk was changed.`,
+    remedy: `if that cluster still exists, give this one another cluster.name.\nTo give the disk to this cluster instead, run on ${host}: qm set ${vmid} --tags '${holderTags(order, vmid).join(';')}'`,
+  }).spelledOut();
 }
 
 /** A new holder would have an empty disk. */
 function refuseDeletedHolder(rows: ProxmoxRow[], order: DataDiskOrder, volume: string): void {
   const owner = volumeOwnerId(volume);
   if (owner === undefined || rows.some(({ vmid }) => vmid === owner)) return;
-  throw new Error(
-    `VM ${owner} (${diskHolderName(order)}), which kept the data disk of ${order.node} (${volume}), no longer exists. ` +
-      `No disk was changed.\nNext: ${restoreHolder(order, volume)}\nThen run the same command again.`,
-  );
+  throw refusalsAbout('storage')('data-disk-holder-changed', {
+    ...aboutNode(order.node),
+    message: `VM ${owner} (${diskHolderName(order)}), which kept the data disk of ${order.node} (${volume}), no longer exists. No disk was changed.`,
+    remedy: `${restoreHolder(order, volume)}\nThen run the same command again.`,
+  }).spelledOut();
 }
 
 /** Whether this update replaces the VM, and Proxmox can give its disk to another VM: it has no snapshots. */
@@ -135,9 +142,9 @@ async function detachAndProtect(api: Api, holder: ProxmoxRow, order: DataDiskOrd
   if (config['protection'] !== 1) await protectHolder(api, holder);
   const volume = await heldVolume(api, holder);
   if (volume !== undefined) return volume;
-  throw new Error(
-    `The data disk of ${order.node} is missing: VM ${holder.vmid} (${diskHolderName(order)}) on ${holder.node} should keep it, but ` +
-      `has no disk. No disk was changed.\nNext: ${restoreHolder(order, undefined, holder)}\n` +
-      'That finds the disk if it still exists. If it does not, delete that VM to start with an empty disk.',
-  );
+  throw refusalsAbout('storage')('data-disk-missing', {
+    ...aboutNode(order.node),
+    message: `The data disk of ${order.node} is missing: VM ${holder.vmid} (${diskHolderName(order)}) on ${holder.node} should keep it, but has no disk. No disk was changed.`,
+    remedy: `${restoreHolder(order, undefined, holder)}\nThat finds the disk if it still exists. If it does not, delete that VM to start with an empty disk.`,
+  }).spelledOut();
 }

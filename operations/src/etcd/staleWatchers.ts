@@ -7,6 +7,7 @@ import { ownMachine, machineOfNode } from '../node/ownMachine.js';
 import { readNode } from '../node/cordon.js';
 import { CORDON } from '../scheduler/scene.js';
 import type { PollResult } from '../runtime/time/waiting.js';
+import { withNext } from '../runtime/words.js';
 import { waitFor, watching, type Step } from '../step/step.js';
 import { podId } from '../workloads/replicas.js';
 import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
@@ -95,7 +96,9 @@ async function restartKubelet(step: Step, node: Node): Promise<void> {
     step.report(`kubelet of ${name}: ${state}`);
   } catch (error) {
     if (!(error instanceof TalosError || error instanceof NotAtItsAddress)) throw error;
-    step.report(`kubelet of ${name}: ${error.message}. Next: talosctl -n ${address} service kubelet restart`);
+    step.report(
+      withNext(`kubelet of ${name}: ${error.message}.`, `talosctl -n ${address} service kubelet restart`, ' '),
+    );
   }
 }
 
@@ -109,7 +112,9 @@ async function probedPods({ session }: Step, node: string): Promise<Pod[]> {
 /** Evicts the next pod only when as many serve as before. */
 async function replacePods(step: Step, app: string, pods: Pod[], count = pods.length): Promise<void> {
   const left = (why: string): void =>
-    step.report(`${app} was not restarted on all nodes (${why}). Next: kubectl delete pod -A -l k8s-app=${app}`);
+    step.report(
+      withNext(`${app} was not restarted on all nodes (${why}).`, `kubectl delete pod -A -l k8s-app=${app}`, ' '),
+    );
   if (app === 'kube-dns' && pods.length === 1) return left('it has only one pod');
   const look = async (): Promise<PollResult<boolean>> =>
     (await serving(step, app)).length >= pods.length

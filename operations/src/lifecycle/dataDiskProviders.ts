@@ -5,6 +5,8 @@ import { withoutTrace } from './providers.js';
 import { type Environment, nodeInRun, runContext } from '../runtime/contract/runContext.js';
 import { realClock } from '../runtime/time/clock.js';
 import { type Processes, realProcesses } from '../runtime/processes/processes.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutNode } from '../runtime/findings/subject.js';
 import { MEMORY_OF_PROCESS, type UpdateMemory } from './updateMemory.js';
 import type { DataDiskOrder } from '../dataDisk/holder.js';
 import { provideDataDisk } from '../dataDisk/provide.js';
@@ -94,10 +96,11 @@ export function dataDiskSizeProvider(processes: Ending = realProcesses) {
 function diffSize(olds: DataDiskSizeInputs, news: DataDiskSizeInputs): Partial<LifecycleDiff> {
   if (olds.vm !== news.vm) return { changes: true, replaces: ['vm'], deleteBeforeReplace: true };
   if (news.size >= olds.size) return { changes: news.size !== olds.size };
-  throw new Error(
-    `The data disk ${keyOf(news)} of ${olds.node} cannot shrink from ${olds.size} to ${news.size} GiB.\n` +
-      `Next: set nodes.${olds.node}.hardware.dataDisk or roles.*.dataDisk to ${olds.size} or more`,
-  );
+  throw refusalsAbout('storage')('setting-permanent', {
+    ...aboutNode(olds.node),
+    message: `The data disk ${keyOf(news)} of ${olds.node} cannot shrink from ${olds.size} to ${news.size} GiB.`,
+    remedy: `set nodes.${olds.node}.hardware.dataDisk or roles.*.dataDisk to ${olds.size} or more`,
+  }).spelledOut();
 }
 
 function writer({ proxmox: { endpoint, token } }: { proxmox: ProxmoxAccess }): ProxmoxWriter {

@@ -11,7 +11,7 @@ import type {
 } from '../runtime/contract/contract.js';
 import { type Environment, nodeInRun, runContext, isOfARun } from '../runtime/contract/runContext.js';
 import { realProcesses, type Processes } from '../runtime/processes/processes.js';
-import { named } from '../runtime/words.js';
+import { named, withNext } from '../runtime/words.js';
 import type { OverridableInputs } from '../step/step.js';
 import { deviceId } from '../vmOptions/vmDifferences.js';
 import type { VmOptions } from '../vmOptions/vmOptions.js';
@@ -106,9 +106,9 @@ function refuseOtherRole({ name, role }: NodeTarget, { role: wanted }: Partial<N
 }
 
 function addAgain(name: string, change: string): string {
-  return (
-    `${name} cannot ${change} while it is in the cluster.\n` +
-    `Next: remove the node from the stack file, and run ${proxOps('roll')}\nThen add it again, and run ${proxOps('up')}`
+  return withNext(
+    `${name} cannot ${change} while it is in the cluster.`,
+    `remove the node from the stack file, and run ${proxOps('roll')}\nThen add it again, and run ${proxOps('up')}`,
   );
 }
 

@@ -19,8 +19,7 @@ import { MEMORY_OF_PROCESS, type UpdateMemory } from './updateMemory.js';
 import { refuseBareDestroy } from '../runtime/contract/teardown.js';
 import type { StepDeps } from '../step/step.js';
 import { STEP } from '../runtime/contract/table.js';
-import { StepError, Refusal, withRemedy } from '../runtime/findings/refusal.js';
-import { messageWithData } from '../step/stepError.js';
+import { prepareForEngine } from '../runtime/findings/throughEngine.js';
 import { useLinkedTalosctl } from '../runtime/processes/linkedTalosctl.js';
 import { realProcesses } from '../runtime/processes/processes.js';
 import { removeKubeconfigsAfterEngine } from '../runtime/processes/pluginKubeconfigs.js';
@@ -99,8 +98,7 @@ export async function withoutTrace<T>(act: () => T | Promise<T>): Promise<T> {
   try {
     return await act();
   } catch (error) {
-    if (error instanceof StepError) error.message = messageWithData(error);
-    if (error instanceof Refusal) error.message = withRemedy(error);
+    prepareForEngine(error);
     if (error instanceof Error && !DEFECTS.some((kind) => error instanceof kind))
       Object.assign(error, { toString: () => 'Stopped', stack: 'the error of the resource has the reason' });
     throw error;

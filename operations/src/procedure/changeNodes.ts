@@ -1,6 +1,5 @@
 import { messageOf } from '../runtime/errors.js';
 import { StepError } from '../runtime/findings/refusal.js';
-import { withNext } from '../runtime/findings/remedy.js';
 import {
   decideRecovery,
   notRolledBack,
@@ -10,7 +9,7 @@ import {
   type ChangeProgress,
   type RollbackFacts,
 } from './recovery.js';
-import { ended } from '../runtime/words.js';
+import { ended, withNext } from '../runtime/words.js';
 
 /** One way to change one node. It throws when something fails, and makes no decision about what follows. */
 export interface ChangeMethod {

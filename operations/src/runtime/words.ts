@@ -23,3 +23,8 @@ export function sentence(clause: string): string {
 export function capitalized(clause: string): string {
   return clause.charAt(0).toUpperCase() + clause.slice(1);
 }
+
+/** A message with its advice, if there is any. @param separator a space keeps a short one on the same line. */
+export function withNext(message: string, advice: string | undefined, separator: '\n' | ' ' = '\n'): string {
+  return advice === undefined ? message : `${message}${separator}Next: ${advice}`;
+}

@@ -2,11 +2,12 @@ import { KubernetesError, KubernetesUnreachable } from '../clients/kubernetes.js
 import { ProxmoxError } from '../clients/proxmox/client.js';
 import { TalosError } from '../clients/talos.js';
 import { LeaseLost, messageOf } from '../runtime/errors.js';
-import { StepError, Refusal, refusalsAbout } from '../runtime/findings/refusal.js';
+import { type StepError, Refusal, refusalsAbout } from '../runtime/findings/refusal.js';
 import { aboutNode } from '../runtime/findings/subject.js';
 import { LinstorError } from '../systems/linstor/client/client.js';
 import type { Step } from './step.js';
 import { type NextAction, proxOps, runningCommand } from '../runtime/findings/remedy.js';
+import { fromData, type StepErrorData } from '../runtime/findings/throughEngine.js';
 import { ended } from '../runtime/words.js';
 
 /**
@@ -24,37 +25,6 @@ export function stepError(step: Step, error: unknown, state: string, usual: Next
   const clean = (_key: string, value: unknown): unknown => (typeof value === 'string' ? step.redact(value) : value);
   const data: StepErrorData = { node: node.name, step: step.name, findings, afterwards, state, command };
   return fromData(JSON.parse(JSON.stringify(data), clean) as StepErrorData);
-}
-
-type StepErrorData = Pick<StepError, 'node' | 'step' | 'state' | 'command'> & Pick<Refusal, 'findings' | 'afterwards'>;
-
-function fromData({ node, step, findings, afterwards, state, command }: StepErrorData): StepError {
-  return new StepError(node, step, new Refusal(findings, afterwards), state, command);
-}
-
-const DATA = '\nprox-ops-error ';
-
-/** The engine passes on only the message of an error. For the driver, its last line has the error as JSON. */
-export function messageWithData({ message, node, step, refusal, state, command }: StepError): string {
-  const data: StepErrorData = {
-    node,
-    step,
-    findings: refusal.findings,
-    afterwards: refusal.afterwards,
-    state,
-    command,
-  };
-  return command.name === undefined ? message : message + DATA + JSON.stringify(data);
-}
-
-/** The reverse, for any error message of the engine. */
-export function splitData(text: string): { message: string; stopped?: StepError } {
-  const [message = '', data = ''] = text.split(DATA);
-  try {
-    return { message, stopped: fromData(JSON.parse(data) as StepErrorData) };
-  } catch {
-    return { message };
-  }
 }
 
 /** A request that has failed is a finding, too. */

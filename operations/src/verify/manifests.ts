@@ -1,6 +1,7 @@
 import { skipped, verdict, type Check, symptom } from '../cluster/check.js';
 import { compareManifests } from '../manifests/compare.js';
 import { proxOps } from '../runtime/findings/remedy.js';
+import { withNext } from '../runtime/words.js';
 
 export const manifestsCheck: Check = {
   id: 'manifests',
@@ -15,11 +16,11 @@ export const manifestsCheck: Check = {
       .map(({ name, runs, wanted }) =>
         runs === wanted
           ? symptom(
-              `${name} has other settings. Next: ${proxOps('roll')}`,
+              withNext(`${name} has other settings.`, proxOps('roll'), ' '),
               `${name} runs with other settings than the stack file has. The next rollout updates it.`,
             )
           : symptom(
-              `${name} has ${runs}, not ${wanted}. Next: ${proxOps('roll')}`,
+              withNext(`${name} has ${runs}, not ${wanted}.`, proxOps('roll'), ' '),
               `${name} runs ${runs} instead of ${wanted}. The next rollout updates it.`,
             ),
       );

@@ -1,5 +1,6 @@
 import { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { realClock } from '../runtime/time/clock.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
 import { readVolumes } from '../clients/proxmox/reads.js';
 import type { Api } from '../dataDisk/holder.js';
 import { awaitImage, type BuildWait } from './imageBuild.js';
@@ -55,7 +56,11 @@ export async function assertImageExists(url: string, slot?: string, wait: BuildW
   const isRelease = slot !== undefined && /^version \S+ is not available/.test(reason);
   const keys = url.includes('/image/') ? 'talos.extensions or releases' : 'disk.url below releases';
   const next = isRelease ? correctRelease(slot) : `correct ${keys} in the stack file`;
-  throw new Error(`There is no image at ${url} (${reason}).\nNext: ${next}`);
+  throw refusalsAbout('template')(isRelease ? 'release-unknown' : 'extension-unknown', {
+    object: url,
+    message: `There is no image at ${url} (${reason}).`,
+    remedy: next,
+  }).spelledOut();
 }
 
 /** What to do about a Talos release that does not exist. */

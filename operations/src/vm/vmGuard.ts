@@ -13,9 +13,11 @@ import { realClock } from '../runtime/time/clock.js';
 import { messageOf } from '../runtime/errors.js';
 import type { VmDevices } from '../preflight/rules/proxmox/hostDevices.js';
 import { findLeftoverDrive, removeLeftoverDrive } from './leftoverDrive.js';
-import { proxOps, remedyText } from '../runtime/findings/remedy.js';
+import { proxOps } from '../runtime/findings/remedy.js';
 import { named } from '../runtime/words.js';
 import { nodeInRun } from '../runtime/contract/runContext.js';
+import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { aboutVm } from '../runtime/findings/subject.js';
 import { looksLikeOurs, looksLikeOurTemplate } from '../deletion/identity.js';
 
 export interface ProxmoxAccess {
@@ -69,9 +71,11 @@ export async function assertDisksAreFree({ endpoint, token }: ProxmoxAccess, vm:
     const volume = `${storage}:${path}`;
     const other = path === '' ? undefined : await otherUser(api, await machines(api), vm, volume);
     if (!other) continue;
-    throw new Error(
-      `No VM was created for ${vm.name}. ${sharedDiskText(vm.name, volume, other.row)}\nNext: ${remedyText({ fix: other.detach })}`,
-    );
+    throw refusalsAbout('proxmox')('data-disk-not-transferable', {
+      ...aboutVm(vm.vmId),
+      message: `No VM was created for ${vm.name}. ${sharedDiskText(vm.name, volume, other.row)}`,
+      remedy: { fix: other.detach },
+    }).spelledOut();
   }
 }
 
@@ -151,17 +155,17 @@ function taken(vm: GuardedVm, holder: ProxmoxRow | undefined): Error {
   const who = holder
     ? `${holder.name ?? 'a machine without a name'} (${holder.type}${holder.status === undefined ? '' : `, ${holder.status}`}) on ${holder.node}`
     : 'a machine that the API token may not see';
-  const next =
-    holder?.name === vm.name
-      ? `If a run was killed while it created that VM, remove it with ${proxOps('up')}\nIf the VM is in use, the state was lost: see ${LOST_STATE}`
-      : `Next: ${vm.template ? OTHER_TEMPLATE_IDS : `set another vmId for ${vm.name} in the stack file`}`;
+  const ofKilledRun = `\nIf a run was killed while it created that VM, remove it with ${proxOps('up')}\nIf the VM is in use, the state was lost: see ${LOST_STATE}`;
+  const next = vm.template ? OTHER_TEMPLATE_IDS : `set another vmId for ${vm.name} in the stack file`;
   const isNode = !vm.template && holder?.name !== vm.name && tagsIn(holder?.tags).includes('prox-ops');
   const renamed = isNode
     ? `\nIf it is this node under an earlier name, a node cannot be renamed. For the steps: ${proxOps('plan')}`
     : '';
-  return new Error(
-    `${vm.name} cannot get the VM id ${vm.vmId}, because ${who} has it. That machine was not touched.\n${next}${renamed}`,
-  );
+  const message = `${vm.name} cannot get the VM id ${vm.vmId}, because ${who} has it. That machine was not touched.`;
+  return refusalsAbout('proxmox')(vm.template ? 'template-id-in-use' : 'vm-id-in-use', {
+    ...aboutVm(vm.vmId),
+    ...(holder?.name === vm.name ? { message: message + ofKilledRun } : { message, remedy: next + renamed }),
+  }).spelledOut();
 }
 
 /** Call right before a VM is changed in place: the provider fails at once if it is locked. @throws Refusal. */
@@ -209,11 +213,11 @@ export async function assertNoOtherDisks({ endpoint, token }: ProxmoxAccess, vm:
     .filter((slot) => isCsiVolume(config[slot], vmId) || !disks.some((disk) => disk.interface === slot))
     .map((slot) => `${slot} (${fileIn(config[slot])})`);
   if (others.length === 0) return;
-  throw new Error(
-    `VM ${vmId} (${name}) was not changed, because a change of its disks would detach ${named(others)} from the running ` +
-      'machine. The stack file does not have these.\nNext: undo the change of its disks in the stack file.\n' +
-      `To drain and replace the node instead, run ${proxOps(`roll --replace ${vm.node ?? name}`)}`,
-  );
+  throw refusalsAbout('proxmox')('setting-lost', {
+    ...aboutVm(vmId),
+    message: `VM ${vmId} (${name}) was not changed, because a change of its disks would detach ${named(others)} from the running machine. The stack file does not have these.`,
+    remedy: `undo the change of its disks in the stack file.\nTo drain and replace the node instead, run ${proxOps(`roll --replace ${vm.node ?? name}`)}`,
+  }).spelledOut();
 }
 
 /** Planned settings that a VM lacks, usually because its creation failed. */

@@ -9,7 +9,7 @@ import { Refusal, refuseBlockers } from '../../../operations/src/runtime/finding
 import { onHost } from '../../../operations/src/runtime/findings/ways';
 import { requirePermission } from '../../../operations/src/step/permitted';
 import { expectWithin, type Step } from '../../../operations/src/step/step';
-import { splitData } from '../../../operations/src/step/stepError';
+import { splitData, prepareForEngine } from '../../../operations/src/runtime/findings/throughEngine';
 import { expectStepError } from '../support/expectStepError';
 import { World } from '../support/world';
 
@@ -64,6 +64,26 @@ describe('the findings of a refusal', () => {
       [code, subject, next?.host, next?.command],
       ['vm-protected', { kind: 'vm', name: '8011' }, 'pve1', ['qm', 'set', '8011', '--protection', '0']],
     );
+  });
+
+  it('reach the driver from a hook or a guard, too, while a direct update gets only the sentences', () => {
+    const thrown = (): string => {
+      const refusal = new Refusal([blocker('vm-locked', { object: 'VM 1', message: 'A.', next: { text: 'b' } })]);
+      prepareForEngine(refusal);
+      return refusal.message;
+    };
+    assert.equal(thrown(), 'A.\nNext: b');
+    const { env } = process;
+    process.env = runEnvironment({ command: { name: 'up' } });
+    try {
+      const { message, findings } = splitData(`before hook "x" failed: ${thrown()}`);
+      assert.deepEqual(
+        [message, findings.map(({ code }) => code)],
+        ['before hook "x" failed: A.\nNext: b', ['vm-locked']],
+      );
+    } finally {
+      process.env = env;
+    }
   });
 
   it('say whether a request has failed or got no answer', async () => {

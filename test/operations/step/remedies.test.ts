@@ -5,7 +5,7 @@ import { checkBeforeStop } from '../../../operations/src/methods/inPlace/beforeS
 import { type Remedy, refusalsAbout, StepError } from '../../../operations/src/runtime/findings/refusal';
 import { type NextAction, remedyText } from '../../../operations/src/runtime/findings/remedy';
 import { runEnvironment, type RunningCommand } from '../../../operations/src/runtime/contract/runContext';
-import { splitData } from '../../../operations/src/step/stepError';
+import { splitData } from '../../../operations/src/runtime/findings/throughEngine';
 import { expectStepError } from '../support/expectStepError';
 import { World } from '../support/world';
 

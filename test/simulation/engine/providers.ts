@@ -1,7 +1,7 @@
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { awaitConfiguredMachine, awaitNewMachine } from '@prox-ops/operations/node/ownMachine';
 import type { Clock } from '@prox-ops/operations/runtime/contract/contract';
-import { withRemedy } from '@prox-ops/operations/runtime/findings/refusal';
+import { prepareForEngine } from '@prox-ops/operations/runtime/findings/throughEngine';
 import { type HarmfulStep, permissionIn, requirePermission } from '@prox-ops/operations/step/permitted';
 import type { NodePlan } from '../../../config/plan';
 import { checkNewSettings } from '../oneNodeFirst';
@@ -129,7 +129,8 @@ export function refuseUnplanned({ env }: Process, node: string, harm: HarmfulSte
   try {
     requirePermission(node, harm, permissionIn(env, node));
   } catch (error) {
-    throw new Error(withRemedy(error));
+    prepareForEngine(error);
+    throw error;
   }
 }
 

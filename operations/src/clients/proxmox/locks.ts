@@ -1,5 +1,5 @@
 import type { Clock } from '../../runtime/contract/contract.js';
-import { type Refusal, refusalsAbout, withRemedy } from '../../runtime/findings/refusal.js';
+import { type Refusal, refusalsAbout } from '../../runtime/findings/refusal.js';
 import { aboutVm } from '../../runtime/findings/subject.js';
 import { until } from '../../runtime/time/waiting.js';
 
@@ -27,13 +27,11 @@ interface Vms {
 }
 
 function stillLocked({ vmId, host, lock }: Lock): Refusal {
-  const locked = refusalsAbout('proxmox')('vm-locked', {
+  return refusalsAbout('proxmox')('vm-locked', {
     ...aboutVm(vmId),
     message: `VM ${vmId} on ${host} is still locked (${lock}) after ${LOCK_MINUTES} minutes.`,
     remedy: `wait until that task has ended. If no task is working on the VM, run on ${host}: qm unlock ${vmId}\nThen run the same command again`,
-  });
-  // A hook of the engine shows only the message.
-  return Object.assign(locked, { message: withRemedy(locked) });
+  }).spelledOut();
 }
 
 /**

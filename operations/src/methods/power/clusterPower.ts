@@ -18,7 +18,7 @@ import { messageOf, onError } from '../../runtime/errors.js';
 import { until, type PollResult } from '../../runtime/time/waiting.js';
 import { powerOff, powerOn, type Power } from '../../vm/machinePower.js';
 import { stepsFor } from '../../runtime/contract/table.js';
-import { named, ended } from '../../runtime/words.js';
+import { named, ended, withNext } from '../../runtime/words.js';
 import { howToAccept, proxOps } from '../../runtime/findings/remedy.js';
 import { refusalsAbout } from '../../runtime/findings/refusal.js';
 import { ownMachine } from '../../node/ownMachine.js';
@@ -266,7 +266,7 @@ async function registerAgain(step: Step): Promise<void> {
 }
 
 function refuse(problems: string[]): void {
-  if (problems.length > 0) throw new Error(`${problems.join('\n')}\nNext: fix this, then run the same command again`);
+  if (problems.length > 0) throw new Error(withNext(problems.join('\n'), 'fix this, then run the same command again'));
 }
 
 /** The health checks cannot pass before these nodes are back, and only their own command may restore them. */
@@ -274,5 +274,5 @@ function refuseUnfinished(lease: RolloutLease | undefined): void {
   if (!lease?.inProgress.length) return;
   const names = named(lease.inProgress.map(({ node }) => node));
   const next = lease.host === undefined ? 'roll' : `host resume ${lease.host}`;
-  throw new Error(`The cluster runs, but an earlier run has left ${names} out of service.\nNext: ${proxOps(next)}`);
+  throw new Error(withNext(`The cluster runs, but an earlier run has left ${names} out of service.`, proxOps(next)));
 }

@@ -2,7 +2,7 @@ import { TalosError } from '../../clients/talos.js';
 import { ownRecord, readRolloutLease } from '../../lease/rolloutLease.js';
 import { checkDirectUpdate } from '../../lifecycle/directUpdate.js';
 import { onError } from '../../runtime/errors.js';
-import { withRemedy } from '../../runtime/findings/refusal.js';
+import { Refusal, findingsOf } from '../../runtime/findings/refusal.js';
 import type { NextMachine, StepContext } from '../../runtime/contract/contract.js';
 import { openStep, OWN_RUN, realDeps, waitFor, type Step, type StepDeps, type StepInputs } from '../../step/step.js';
 import { changeNodes, type Ending } from '../../procedure/changeNodes.js';
@@ -62,7 +62,7 @@ export class OneByOne {
   /** Call first in a direct `pulumi up`. @param applied the configuration of the state. @throws Error if it must stop. */
   async beforeDirectUpdate(node: GuardedNode, applied: string, next: NextMachine): Promise<void> {
     await checkDirectUpdate(await this.open(node), applied, next).catch((error: unknown) => {
-      throw new Error(withRemedy(error));
+      throw error instanceof Refusal ? error.spelledOut() : error;
     });
   }
 
@@ -131,12 +131,14 @@ export class OneByOne {
     const watch = (this.watchOf ??= watchTimes(times))(kind);
     const options = { ctx: this.ctx, deps: this.deps, watch };
     const method = new SettingsChange(inputs, options, { ...change, method: 'apply', timeout: times.applyTimeout });
-    let failure = '';
+    let failure: { message: string; error?: unknown } = { message: '' };
     const ending = await changeNodes([method], {
       report: (line) => step.report(line),
-      ended: (_node, _ending, message = '') => (failure = message),
+      ended: (_node, _ending, message = '', error) => (failure = { message, error }),
     });
-    if (ending !== 'changed') throw new Error([failure, ...afterwards(ending)].join('\n'));
+    if (ending === 'changed') return;
+    const message = [failure.message, ...afterwards(ending)].join('\n');
+    throw Object.assign(new Error(message), { findings: findingsOf(failure.error) });
   }
 }
 

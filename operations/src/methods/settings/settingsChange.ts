@@ -11,7 +11,7 @@ import { acquireLease, ownRecord, recordProgress, releaseLease, requireLease } f
 import type { WhenPassed } from '../../runtime/contract/contract.js';
 import type { Step, StepInputs } from '../../step/step.js';
 import { LeaseLost, messageOf } from '../../runtime/errors.js';
-import { refusalsAbout, refuseBlockers, StepError } from '../../runtime/findings/refusal.js';
+import { refusalsAbout, refuseBlockers, StepError, findingsOf } from '../../runtime/findings/refusal.js';
 import { aboutNode } from '../../runtime/findings/subject.js';
 import type { VmOptions } from '../../vmOptions/vmOptions.js';
 import { ClusterChecks } from './clusterChecks.js';
@@ -23,8 +23,8 @@ import { APPLY_STEP, revertSettings } from './revert.js';
 import { NewFailures } from './talosLogs.js';
 import { restartsApiServer, tryConfiguration, type TrialBaseline } from './trial.js';
 import { stepsFor } from '../../runtime/contract/table.js';
-import { proxOps, withNext } from '../../runtime/findings/remedy.js';
-import { named } from '../../runtime/words.js';
+import { proxOps } from '../../runtime/findings/remedy.js';
+import { named, withNext } from '../../runtime/words.js';
 import { afterFailure } from '../../runtime/contract/permission.js';
 import { requirePermitted } from '../../step/permitted.js';
 import { ownMachine } from '../../node/ownMachine.js';
@@ -283,7 +283,9 @@ export class SettingsChange extends InPlace {
       const quotes = await this.step(async (step) => this.before?.failures.quotes(step)).catch(() => undefined);
       const logged = quotes?.length ? ['Talos logged:', ...quotes.map((line) => `  ${line}`)] : [];
       const message = [`The settings of ${this.name} could not be changed. ${why}`, ...logged].join('\n');
-      throw new Error(withNext(message, afterwards ? undefined : advice));
+      throw Object.assign(new Error(withNext(message, afterwards ? undefined : advice)), {
+        findings: findingsOf(error),
+      });
     }
   }
 }

@@ -1,6 +1,7 @@
 import type { z } from 'zod';
 import { isMapping, valueAt } from '../values.js';
 import type * as shapes from './runContextShape.js';
+import { withNext } from '../words.js';
 
 export type { ChangedInPlace, RunningCommand, StepSettings } from './runContextShape.js';
 
@@ -65,7 +66,7 @@ function parsed(text: string): RunContext {
 
 function invalid(where: string, expected: string, found: string): Error {
   const next = `unset ${VARIABLE}, and use the release of the project: npx prox-ops`;
-  return new Error(`${where}: expected ${expected}, found ${found}. Next: ${next}`);
+  return new Error(withNext(`${where}: expected ${expected}, found ${found}.`, next, ' '));
 }
 
 /** The environment of an engine with that context. */

@@ -1,6 +1,7 @@
 import { realProcesses, type Processes } from '../processes/processes.js';
 import { proxOps } from '../findings/remedy.js';
 import type { Environment } from './runContext.js';
+import { withNext } from '../words.js';
 
 type Engine = Pick<Processes, 'engineDestroys'>;
 
@@ -35,8 +36,8 @@ export function refuseBareDestroy(
 export function teardownLeftBehind(env: Environment = process.env, engine: Engine = realProcesses): string | undefined {
   const value = env[TEARDOWN] ?? '';
   if (value === '' || engine.engineDestroys()) return undefined;
-  return (
-    `Nothing was changed, because ${TEARDOWN}=${value} is set. That variable is only for a destroy: it skips the steps ` +
-    `by which a node leaves the cluster.\nNext: unset ${TEARDOWN}`
+  return withNext(
+    `Nothing was changed, because ${TEARDOWN}=${value} is set. That variable is only for a destroy: it skips the steps by which a node leaves the cluster.`,
+    `unset ${TEARDOWN}`,
   );
 }

@@ -1,9 +1,9 @@
 import { omit } from 'es-toolkit/object/omit';
 import { messageOf } from '../errors.js';
-import { ended, sentence } from '../words.js';
+import { ended, sentence, withNext } from '../words.js';
 import { type Finding, type FindingDetails, firstMessages, type WayOut } from './finding.js';
 import type { BlockerCode } from './findingCodes.js';
-import { type Afterwards, FIX, type NextAction, remedyText, runningCommand, withNext } from './remedy.js';
+import { type Afterwards, FIX, type NextAction, remedyText, runningCommand } from './remedy.js';
 import { person } from './ways.js';
 
 /** The most findings that a person reads in one error. JSON has all. */
@@ -31,6 +31,12 @@ export class Refusal extends Error {
   adviceFor(command = runningCommand(), node?: string): string | undefined {
     const fix = [...new Set(this.findings.flatMap(({ next }) => next?.text ?? []))].slice(0, SHOWN).join('\n');
     return this.afterwards ? remedyText({ ...this.afterwards, fix }, command, node) : fix || undefined;
+  }
+
+  /** For a refusal that no step wraps: its message then has the advice, too. */
+  spelledOut(): this {
+    this.message = withNext(this.reason, this.advice);
+    return this;
   }
 
   /** This refusal if it has advice, and otherwise its findings with that remedy. */
@@ -63,6 +69,11 @@ export function refusalsAbout(topic: Finding['topic']): (code: BlockerCode, deta
 export function refuseBlockers(findings: readonly Finding[], afterwards?: Afterwards): void {
   const blockers = findings.filter(({ severity }) => severity === 'blocker');
   if (blockers.length > 0) throw new Refusal(blockers, afterwards);
+}
+
+/** The findings of anything thrown. An error that rewords a refusal passes them on in its own field `findings`. */
+export function findingsOf(error: unknown): readonly Finding[] {
+  return error instanceof Error && 'findings' in error ? (error.findings as readonly Finding[]) : [];
 }
 
 /** The text of anything thrown, with the advice of a refusal. */
@@ -116,6 +127,11 @@ export class StepError extends Error {
     this.reason = `${consequence(node, step)} ${ended(refusal.reason)}`;
     this.advice = refusal.adviceFor(command, node) ?? remedyText({ fix: FIX }, command, node);
     this.message = withNext(`${this.reason} ${sentence(state)}`, this.advice);
+  }
+
+  /** Each has a node and a way out. */
+  get findings(): Finding[] {
+    return this.refusal.findings.map((finding) => ({ node: this.node, next: person(FIX), ...finding }));
   }
 
   /** The same error with another continuation, for a caller that knows what has happened since. */

@@ -124,8 +124,3 @@ export function remedyText(remedy: NextAction, command = runningCommand(), node 
   ];
   return lines.filter(Boolean).join('\n');
 }
-
-/** A message with its advice, if there is any. @param separator a space keeps a short one on the same line. */
-export function withNext(message: string, advice: string | undefined, separator: '\n' | ' ' = '\n'): string {
-  return advice === undefined ? message : `${message}${separator}Next: ${advice}`;
-}

@@ -84,6 +84,6 @@ function nextText({ machines, open, snapshot }: RestoreResult): string {
     return `Stop using the old folder. If you edited the stack file after the backup, repeat these edits. Then check the result: ${proxOps('plan')}`;
   return [
     ...open,
-    `Only if etcd is lost: ${proxOps('destroy')} && ${proxOps(`rebuild --snapshot ${shellWord(snapshot)}`)}`,
+    `The etcd snapshot of the archive is ${shellWord(snapshot)}. To see whether the cluster needs it: ${proxOps('status')}`,
   ].join('\n');
 }

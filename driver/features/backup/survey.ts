@@ -12,6 +12,7 @@ import { followMovedVms } from '../../engine/repairs/movedVms';
 import { nodeOfResource } from '../../run/urn';
 import { ownerByTag } from '@prox-ops/operations/clients/proxmox/ownershipTag';
 import { ownerIn } from '../../engine/state/owner';
+import { newVm } from '@prox-ops/operations/runtime/findings/destructive';
 
 /** How Proxmox differs from a state that may be months old. */
 export interface RestoreSurvey {
@@ -130,7 +131,7 @@ export function openPoints({ nodes, added }: RestoreSurvey): string[] {
       return [`${node} could not be compared, because ${evidence}. When it answers, run this command again.`];
     if (found !== 'gone') return [`${node}: VM ${vmId}: ${evidence}. ${newer}`];
     return [
-      `${node}: VM ${vmId} does not exist. If you removed the node, remove it from the stack file. If not: ${proxOps(`roll --replace ${node}`)}`,
+      `${node}: VM ${vmId} does not exist. If you removed the node, remove it from the stack file. ${newVm('If not', [{ node, is: 'vm gone' }]).text}`,
     ];
   });
   return added.length === 0

@@ -141,7 +141,7 @@ async function giveUp({ log }: Session, method: HostDrain): Promise<ExitCode> {
   await method.giveUp().catch((error: unknown) => {
     throw new CommandError(messageOf(error), ExitCode.outOfService);
   });
-  const message = `The host no longer counts as drained. To replace a node that does not return: ${proxOps('roll --replace NODE')}`;
+  const message = `The host no longer counts as drained. To see why a node does not return: ${proxOps('status')}`;
   log.emit({ type: 'notice', subject: method.name, message });
   return ExitCode.ok;
 }

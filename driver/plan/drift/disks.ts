@@ -25,6 +25,7 @@ import type { LiveDisk } from './liveDisks';
 import type { Sides } from './sides';
 import { command, inSequence, onHost } from '@prox-ops/operations/runtime/findings/ways';
 import { isRecordedAsSafe } from '@prox-ops/operations/dataDisk/custody';
+import { newVm } from '@prox-ops/operations/runtime/findings/destructive';
 
 /** What was done to the disks of a node and to their holders. No way out deletes a disk. */
 export function manualDiskChanges(config: StackConfig, sides: Sides): ManualChange[] {
@@ -167,7 +168,8 @@ function withEmptyDisk({ wanted, live }: Sides, { user, holder, volume }: LiveDi
     ['qm', 'set', id, '--protection', 1],
   ];
   const empty = onHost('continue without a backup, with an empty disk', holder?.node ?? user.host, ...commands);
-  return inSequence(empty, command('give the node a VM with that disk', 'roll', '--replace', user.node)).text;
+  return inSequence(empty, newVm('To give the node a VM with that disk', [{ node: user.node, is: 'data disk gone' }]))
+    .text;
 }
 
 function ofHolder({ user, holder, owner, obstacle }: LiveDisk, volume: string): ManualChange | undefined {

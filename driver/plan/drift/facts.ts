@@ -50,6 +50,7 @@ export async function readClusterFacts(
     members,
     names,
     installations,
+    now: clusterPorts(stack).clock.now(),
     expiredOn: expiredOn(state.outputs(), new Date(clusterPorts(stack).clock.now())),
     etcdSnapshot: await planPorts(stack)
       .latestSnapshot(settings.snapshotDirectory, config.cluster.name, names)

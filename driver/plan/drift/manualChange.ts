@@ -2,7 +2,7 @@ import type { NodeDifference } from '@prox-ops/operations/runtime/findings/diffe
 import type { Finding, FindingWith, Ways, StackEdit, WayOut } from '@prox-ops/operations/runtime/findings/finding';
 import type { BlockerCode } from '@prox-ops/operations/runtime/findings/findingCodes';
 import { aboutSetting } from '@prox-ops/operations/runtime/findings/subject';
-import { choiceOf, command } from '@prox-ops/operations/runtime/findings/ways';
+import { choiceOf, commandAfter } from '@prox-ops/operations/runtime/findings/ways';
 import { type ActionId, ACTIONS } from './actions';
 
 /** The finding about a change that was made outside of prox-ops. It is a warning until a plan would undo it. */
@@ -77,10 +77,15 @@ export function valuesText({ node, of, setting, found, wanted }: NodeDifference)
 }
 
 /** A rollout with the node on its present host, before it gets another one. @param purpose follows "To". */
-export function firstOn(node: string, host: string, purpose: string, ...flags: string[]): WayOut {
+export function firstOn(
+  node: string,
+  host: string,
+  purpose: string,
+  run = (lead: string): WayOut => commandAfter(lead, 'roll'),
+): WayOut {
   const key = `nodes.${node}.host`;
   return {
-    ...command(`${purpose} first, set ${key}: ${host}, and run`, 'roll', ...flags),
+    ...run(`To ${purpose} first, set ${key}: ${host}, and run`),
     edits: [{ key, value: host }],
   };
 }

@@ -8,6 +8,7 @@ import { command, inSequence, onHost } from '@prox-ops/operations/runtime/findin
 import { ownUnused, recreatingHolders } from './disks';
 import { settingOwnershipTag } from './tags';
 import { isRecordedAsSafe } from '@prox-ops/operations/dataDisk/custody';
+import { deleteVm, newVm } from '@prox-ops/operations/runtime/findings/destructive';
 
 /** No data disk has this slot, so no holder has the id that follows from it. */
 const SLOT_OF_CLONE = 32;
@@ -89,14 +90,14 @@ function fromTemplate(sides: Sides, host: string): WayOut {
     ...ownUnused(sides).map(([, volume], index) => ['qm', 'set', vmId, `--${free[index]}`, volume]),
     ['qm', 'clone', vmId, clone, '--full', 1, '--name', vmName],
     ['qm', 'set', clone, '--onboot', 0],
-    ['qm', 'destroy', vmId],
   ];
+  const evidence = { node: name, is: 'template' } as const;
   return inSequence(
     ...recreatingHolders(sides),
-    onHost(`copy its disks to VM ${clone}, and free its id`, host, ...commands),
+    deleteVm(`copy its disks to VM ${clone}, and free its id`, evidence, { host, vmId }, ...commands),
     ...(isRecordedAsSafe(sides.recorded.node)
       ? [command('give the node its data', 'restore-disk', name, '--from', String(clone))]
       : []),
-    command('give the node a new VM', 'roll', '--replace', name),
+    newVm('To give the node a new VM', [evidence]),
   );
 }

@@ -12,7 +12,7 @@ import { lastVm } from '../../engine/vms/appliedVm';
 import { firstOn } from '../drift/manualChange';
 import type { PlannedNode } from '../rollPlan';
 import { recordedNodes } from '../renamedNodes';
-import { howToRestoreDisk } from '@prox-ops/operations/storage/acceptance';
+import { howToRestoreDisk, newVm } from '@prox-ops/operations/runtime/findings/destructive';
 import { isRecordedAsSafe } from '@prox-ops/operations/dataDisk/custody';
 import { planKeepsDisk } from '@prox-ops/operations/preflight/rules/storage/plannedFate';
 import type { StackAndState } from '../../engine/view';
@@ -86,7 +86,9 @@ export function withWayToOtherHost(
     const owner = owners.find(({ name }) => name === one.node);
     if (one.code !== 'last-copy' || !owner || from === undefined || (host ?? from) === from) return one;
     if (!isVmGone) return { ...one, next: person(takingAlong() + (one.next?.text ?? '')) };
-    const undo = firstOn(owner.name, from, 'give the node a VM with that disk', '--replace', owner.name);
+    const undo = firstOn(owner.name, from, 'give the node a VM with that disk', (lead) =>
+      newVm(lead, [{ node: owner.name, is: 'vm gone' }]),
+    );
     const message = `${owner.name} cannot get its new VM on ${host}, because its data disk on ${from} has the last copy of a volume.`;
     const next = person(`${undo.text}\nThe rest applies only if that disk is lost.\n${one.next?.text ?? ''}`);
     return { ...one, message, next, ways: { undo } };
@@ -99,5 +101,10 @@ function takingAlong(): string {
 
 function emptyDisk(node: string, host: string): Finding {
   const message = `${node} gets an empty data disk, because its own was lost with the host ${host}.`;
-  return warning('data-disk-gone', { node, object: 'data disk', message, next: person(howToRestoreDisk(node)) });
+  return warning('data-disk-gone', {
+    node,
+    object: 'data disk',
+    message,
+    next: person(howToRestoreDisk({ node, is: 'data disk gone' })),
+  });
 }

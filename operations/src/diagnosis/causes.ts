@@ -32,14 +32,15 @@ import { isOutside } from './unmetCondition.js';
  */
 export function causesOf(facts: DiagnosisFacts): Diagnosed[] {
   const found = facts.nodes.flatMap((node) => foundOn(node, facts));
+  const down = [...new Set(found.filter(({ kind }) => NODE_ROWS[kind].isDown).map(({ node }) => node))];
   const ofNodes = inOrder(
     facts,
     found.map((one): Diagnosed => {
       const { layer, isDown = false, tell } = NODE_ROWS[one.kind];
       const { name: node, role } = one.node.member;
       // What keeps a control plane from starting comes before its start.
-      const stopsApi = role === 'controlplane' && found.some((it) => it.node === one.node && NODE_ROWS[it.kind].isDown);
-      return diagnosed({ kind: one.kind, layer, node, isDown, stopsApi }, tell({ ...one, facts, found }));
+      const stopsApi = role === 'controlplane' && down.includes(one.node);
+      return diagnosed({ kind: one.kind, layer, node, isDown, stopsApi }, tell({ ...one, facts, found, down }));
     }),
   );
   const ofAccess = findAccessCause(facts);

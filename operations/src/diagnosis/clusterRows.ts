@@ -8,7 +8,8 @@ import type { Diagnosed, CauseRow, RowDetails } from './cause.js';
 import type { ClusterKind } from '../runtime/findings/causeKinds.js';
 import { type DiagnosisFacts, guestOf, type NewerRelease, type UnknownVm } from './facts.js';
 import { orReserving } from './otherAddress.js';
-import { describeLostEtcd, describeLostQuorum, FROM_BACKUP } from './quorum.js';
+import { describeLostEtcd, describeLostQuorum } from './quorum.js';
+import { IF_NOT } from './unknownCause.js';
 import { describeSharedOutage, sharedText, unreachableGroups } from './sharedOutage.js';
 
 export const MAKE_REACHABLE = 'Make it reachable from this machine, and try again.';
@@ -109,7 +110,7 @@ export const CLUSTER_ROWS: Record<ClusterKind, CauseRow<DiagnosisFacts & { cause
       code: 'etcd-member-unhealthy',
       object: 'etcd',
       message: 'etcd has no leader, although its members run.',
-      next: person(`Check that the control planes reach each other on port 2380.\n${FROM_BACKUP}`),
+      next: person(`Check that the control planes reach each other on port 2380.\n${IF_NOT}`),
     }),
   },
   'api refuses': withoutApi('refuses the credentials', () => person(CORRECT_CREDENTIALS)),
@@ -119,7 +120,7 @@ export const CLUSTER_ROWS: Record<ClusterKind, CauseRow<DiagnosisFacts & { cause
     return facts.nodes.some(({ member }) => member.role === 'controlplane' && guestOf(facts, member)?.running)
       ? orReserving(
           person(
-            `Its VMs run, so check that this machine reaches their network${shared && ` (${shared})`}. If it does, look at their consoles, and restart those that hang.\n${FROM_BACKUP}`,
+            `Its VMs run, so check that this machine reaches their network${shared && ` (${shared})`}. If it does, look at their consoles, and restart those that hang.\n${IF_NOT}`,
           ),
           facts.nodes,
         )

@@ -2,6 +2,7 @@ import { type Node, talosAddress, holds } from '../clients/kubernetesObjects.js'
 import { type ProxmoxSite, type SiteGuest, strangerAt } from '../clients/proxmox/inventory.js';
 import type { EtcdStatus } from '../clients/talosOutput.js';
 import type { AuthenticatedAnswer } from '../cluster/caCertificates.js';
+import type { Evidence } from '../runtime/findings/destructive.js';
 import type { Finding, FindingWith } from '../runtime/findings/finding.js';
 import { type EtcdView, memberAt } from '../cluster/etcdView.js';
 import type { NodeTarget } from '../runtime/contract/contract.js';
@@ -53,7 +54,7 @@ export interface VmFacts extends VmDisks {
   /** It has got older disks: since it last ran if it is off, and otherwise since it was created. */
   wasReset?: 'restore' | 'rollback' | undefined;
   /** Of its first NIC. Read only if the VM runs. */
-  network?: { bridge: string | undefined; vlan: string | undefined };
+  network?: { bridge: string | undefined; vlan: string | undefined; isUnplugged?: boolean };
 }
 
 /** What is absent was not asked. */
@@ -75,6 +76,10 @@ export interface NodeFacts {
   hasOfflineReplicas?: boolean;
   /** The volumes that a new VM would or may lose, and whose loss is not accepted. Read only if it is broken. */
   onlyCopies?: string[];
+  /** What its machine shows against its system disk. Read only if it is broken. */
+  damage?: Evidence | undefined;
+  /** Only if its machine does not answer, and was restarted during this outage. */
+  minutesSinceRestart?: number | undefined;
   /** Why its API server is not ready. */
   apiServer?: string | undefined;
   /** The Talos release that an upgrade has installed and not finished. Empty: its version is not known. */

@@ -1,7 +1,9 @@
 import { omit } from 'es-toolkit/object/omit';
 import type { Settings } from '../runtime/contract/contract.js';
 import { haveSameDifference } from '../runtime/findings/difference.js';
-import type { Finding } from '../runtime/findings/finding.js';
+import type { Finding, WayOut } from '../runtime/findings/finding.js';
+import { howToAccept } from '../runtime/findings/remedy.js';
+import { withText } from '../runtime/findings/ways.js';
 import type { BlockerCode } from '../runtime/findings/findingCodes.js';
 import { aboutNode } from '../runtime/findings/subject.js';
 import { nodeSubject } from '../workloads/accepted.js';
@@ -260,7 +262,7 @@ function gateFindings(causes: readonly Diagnosed[], intent: Intent): Finding[] {
   return causes.flatMap((cause): Finding | [] => {
     const own = intent.changes.filter(({ name }) => name === cause.node);
     if (blocks(cause, intent)) return ownBlocker(cause, own);
-    if (blocking.includes(cause)) return blockerOfOthers(cause);
+    if (blocking.includes(cause)) return blockerOfOthers(cause, wayPast(cause, causes, intent));
     if (first.includes(cause)) return { ...cause, severity: 'blocker' };
     const renewal = own.find(({ does }) => does === 'replace' || does === 'remove');
     return renewal ? curedBy(renewal, cause) : cause;
@@ -276,10 +278,23 @@ function ownBlocker(found: Diagnosed, own: GatedChange[]): Finding {
 }
 
 /** It has no `node`, because it is about the changes of all nodes. */
-function blockerOfOthers({ node = '', ...found }: Diagnosed): Finding {
+function blockerOfOthers({ node = '', ...found }: Diagnosed, next: WayOut): Finding {
   const message = `No healthy node is drained while ${node} is unhealthy. ${found.message}`;
   const code = GATES[found.cause.kind].codes?.others ?? found.code;
-  return { ...found, ...aboutNode(node), severity: 'blocker', code, message, brokenNode: node };
+  return { ...found, ...aboutNode(node), severity: 'blocker', code, message, next, brokenNode: node };
+}
+
+/** If the owner has chosen to change one broken node, the others need not be repaired first. */
+function wayPast({ cause, next }: Diagnosed, causes: readonly Diagnosed[], intent: Intent): WayOut {
+  const first = waitingChanges(intent)[0]?.name;
+  const broken = causes.filter((one) => GATES[one.cause.kind].isAcceptable && one.cause.isDown);
+  const others = broken.flatMap(({ node }) => (node === undefined || node === first ? [] : nodeSubject(node)));
+  const isRepair = causes.some((one) => one.node === first && one.cause.isDown);
+  if (!isRepair || !GATES[cause.kind].isAcceptable || next.command?.[1] === 'roll') return next;
+  if (first === cause.node) return withText(next, `A run that changes only ${first} is not blocked.`);
+  // Nothing excuses a member of etcd.
+  if (cause.stopsApi) return next;
+  return withText(next, `To change ${first} first anyway: ${howToAccept(others)}`);
 }
 
 /** The run is the way out, so there is no advice. */

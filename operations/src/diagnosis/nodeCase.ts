@@ -7,13 +7,20 @@ import type { WayOut } from '../runtime/findings/finding.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { aboutVm } from '../runtime/findings/subject.js';
 import { valueOf } from '../runtime/read.js';
-import { commandAfter, onHost, person } from '../runtime/findings/ways.js';
+import { deleteVm, howToRestoreVm, newVm } from '../runtime/findings/destructive.js';
+import { onHost, person } from '../runtime/findings/ways.js';
 import { ended, named } from '../runtime/words.js';
 import type { NodeCause, RowDetails } from './cause.js';
-import { type DiagnosisFacts, guestOf, kubernetesNodeOf } from './facts.js';
+import { type DiagnosisFacts, guestOf, kubernetesNodeOf, type NodeFacts } from './facts.js';
 
-/** One cause of one node, as its row gets it. This file says what the facts show about it. @property found the causes of all nodes. */
-export type Case = NodeCause & { facts: DiagnosisFacts; found: NodeCause[] };
+/** One cause of one node, as its row gets it. This file says what the facts show about it. */
+export type Case = NodeCause & {
+  facts: DiagnosisFacts;
+  /** The causes of all nodes. */
+  found: NodeCause[];
+  /** The nodes that do not serve. */
+  down: NodeFacts[];
+};
 
 export function nameOf({ node }: NodeCause): string {
   return node.member.name;
@@ -116,12 +123,15 @@ export function describeLostDisk(about: Case): RowDetails {
   const [name, vmId = 0] = [nameOf(about), about.node.member.vm?.vmId];
   // All at once, because a new disk may get the name of another lost one.
   const emptyDisks = Object.entries(drives).flatMap(([key, drive]) => [`--${key}`, emptyDiskLike(drive)]);
-  const words = isEmpty ? ['qm', 'destroy', vmId] : ['qm', 'set', vmId, ...emptyDisks];
-  const steps = [
-    `If Proxmox has a backup of ${name}, restore it over VM ${vmId}, and check again.`,
-    onHost('continue without a backup, with an empty disk', hostOf(about), words).text,
-    ...(isEmpty ? [] : [commandAfter('Then give the node a VM with that disk', 'roll', '--replace', name).text]),
-  ];
+  const [evidence, host] = [{ node: name, is: 'data disk gone' } as const, hostOf(about)];
+  const purpose = 'continue without a backup, with an empty disk';
+  const withEmptyDisk = isEmpty
+    ? [deleteVm(purpose, evidence, { host, vmId })]
+    : [
+        onHost(purpose, host, ['qm', 'set', vmId, ...emptyDisks]),
+        newVm('Then give the node a VM with that disk', [evidence]),
+      ];
+  const steps = [howToRestoreVm(evidence, vmId), ...withEmptyDisk.map(({ text }) => text)];
   const message = `${name} has lost its data disk (${named(dataVolumes)}).`;
   return { code: 'data-disk-missing', object: 'data disk', message, next: person(steps.join('\n')) };
 }

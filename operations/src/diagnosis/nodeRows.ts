@@ -1,24 +1,25 @@
 import { differingCasText, takingNewSecrets } from '../cluster/caCertificates.js';
 import { pressuresOn } from '../cluster/nodes.js';
-import { isUnreachable } from '../cluster/unreachableNodes.js';
+import { type Evidence, isSome, newVm } from '../runtime/findings/destructive.js';
 import type { WayOut } from '../runtime/findings/finding.js';
 import type { BlockerCode } from '../runtime/findings/findingCodes.js';
 import { valueOf } from '../runtime/read.js';
 import { howToAccept, proxOps } from '../runtime/findings/remedy.js';
-import { DEAD_DISK, DEAD_HOST, DEAD_MACHINE } from '../runtime/findings/runbooks.js';
-import { commandAfter, command, inSequence, onHost, person, withText } from '../runtime/findings/ways.js';
+import { DEAD_DISK, DEAD_HOST } from '../runtime/findings/runbooks.js';
+import { command, inSequence, onHost, person, withText } from '../runtime/findings/ways.js';
 import { ended, named } from '../runtime/words.js';
 import { aboutNode, aboutHost } from '../runtime/findings/subject.js';
 import { nodeSubject } from '../workloads/accepted.js';
-import type { NodeCause, CauseRow, RowDetails } from './cause.js';
+import type { CauseRow, RowDetails } from './cause.js';
 import type { NodeKind } from '../runtime/findings/causeKinds.js';
-import { guestOf, kubernetesNodeOf, strangerInTheWay, withoutSystemDisk } from './facts.js';
+import { guestOf, kubernetesNodeOf, strangerInTheWay } from './facts.js';
 import { describeOtherAddress, orReserving } from './otherAddress.js';
 import { wayToPreviousTalos } from './previousTalos.js';
 import { describeUnavailableVolume } from './unavailableVolume.js';
-import { repairWithoutApi, restartWithData, withLastResort } from './restartAdvice.js';
+import { excusingOthers, goneNodes, removal, removalOfEmptyVms, repair } from './repair.js';
+import { IF_NOT } from './unknownCause.js';
+import { evidenceOf } from './evidence.js';
 import { migrationText, unreachableGroups, wayOutOfGroup } from './sharedOutage.js';
-import { isRecordedAsSafe } from '../dataDisk/custody.js';
 import {
   type Case,
   conditionOf,
@@ -108,11 +109,9 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
         person(`Give ${nameOf(about)} another vmId in the stack file, and run ${proxOps('roll')}`),
       ];
     const gone = goneNodes(about);
-    const purpose =
-      withoutSystemDisk(about.facts).length > 0 ? 'give these nodes new VMs' : 'give the nodes without a VM a new one';
-    const way = gone.length > 1 ? command(purpose, 'roll', '--replace', ...gone) : undefined;
+    const way = gone.length > 1 && isSome(gone) ? newVm('To give these nodes new VMs', gone) : undefined;
     const what = valueOf(about.node.vm)?.lacksSystemDisk ? 'has lost its system disk' : 'does not exist';
-    return [`${vmOf(about)} ${what}`, way ?? newVm(about, 'create it again')];
+    return [`${vmOf(about)} ${what}`, way ?? renewal(about, 'To create it again', evidenceOf(about.kind, about.node)!)];
   }),
   'vm paused': down('power', (about) => {
     const state = valueOf(about.node.vm)?.guestState;
@@ -125,7 +124,7 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
   ]),
   'etcd too old': down('power', (about) => [
     resetOf(about),
-    newVm(about, 'give it a new VM, because its copy of etcd is too old'),
+    renewal(about, 'To give it a new VM', { node: nameOf(about), is: 'old etcd' }),
   ]),
   'vm stopped': down('power', (about) => [
     valueOf(about.node.vm)?.wasReset ? resetOf(about) : `${vmOf(about)} is stopped`,
@@ -189,7 +188,7 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
       ...aboutNode(nameOf(about)),
       message: `The Talos API of ${nameOf(about)} does not answer, although its node is Ready (${whyUnreachable(about)}).`,
       next: person(
-        `Check that this machine reaches port 50000 of ${about.node.member.address}. If it does, restart the machine.\nIf that does not help: ${DEAD_MACHINE}`,
+        `Check that this machine reaches port 50000 of ${about.node.member.address}. If it does, restart the machine.\n${IF_NOT}`,
       ),
     }),
   },
@@ -299,22 +298,8 @@ function forgettingHost(host: string): WayOut {
   );
 }
 
-function goneNodes({ found }: Pick<Case, 'found'>): string[] {
-  return found.filter(({ kind, node }) => kind === 'vm missing' && !node.member.isRemoved).map(nameOf);
-}
-
-function removal(name: string): WayOut {
-  return command('finish its removal', 'roll', '--nodes', name);
-}
-
-function newVm({ node: { member } }: Case, purpose: string): WayOut {
-  return member.isRemoved ? removal(member.name) : command(purpose, 'roll', '--replace', member.name);
-}
-
-/** The flags without which the other broken nodes would block the repair of this one. */
-function excusingOthers(found: NodeCause[], name: string): string[] {
-  const others = new Set(found.filter((one) => NODE_ROWS[one.kind].isDown && nameOf(one) !== name).map(nameOf));
-  return others.size > 0 ? ['--set', `rollout.acceptMissing=${[...others].map(nodeSubject).join(',')}`] : [];
+function renewal({ node: { member } }: Case, lead: string, evidence: Evidence): WayOut {
+  return member.isRemoved ? removal(member.name) : newVm(lead, [evidence]);
 }
 
 const CURES: Record<string, 'disk' | 'memory'> = { DiskPressure: 'disk', MemoryPressure: 'memory' };
@@ -328,7 +313,7 @@ function relief(about: Case, pressures: string[]): WayOut {
       'roll',
       '--nodes',
       name,
-      ...excusingOthers(about.found, name),
+      ...excusingOthers(about, name),
     );
   const [need] = needs;
   const way = repair(about);
@@ -339,103 +324,10 @@ function relief(about: Case, pressures: string[]): WayOut {
   };
 }
 
-const NEED_NEW_VM: NodeKind[] = [
-  'no configuration',
-  'machine silent',
-  'etcd member down',
-  'api server down',
-  'not ready',
-  'pressure',
-];
-
-/** The replicas on the data disk of one such worker would block the replacement of another. Nodes without a VM return together. */
-function removalOfEmptyVms({ facts, found, node }: Case): WayOut | undefined {
-  const empty = found
-    .flatMap((one) => (one.kind === 'no configuration' ? one.node.member : []))
-    .filter((one) => one.role === 'worker' && isRecordedAsSafe(one) && one.vm && !one.isRemoved);
-  if (!('value' in facts.kubernetes) || empty.length < 2 || !empty.includes(node.member)) return undefined;
-  const vms = named(
-    empty.map(({ name, vm }) => `VM ${vm?.vmId} (${name})`),
-    Infinity,
-  );
-  return person(
-    `Stop and remove ${vms} in Proxmox. Their data disks belong to other VMs, and stay. ` +
-      `Then give these nodes new VMs in one run: ${proxOps(`roll --replace ${empty.map(({ name }) => name).join(' ')}`)}`,
-  );
-}
-
 function repairOfUnreachable(about: Case): WayOut {
   if (about.node.member.hasFailedBothReleases) return wayAfterBothReleases(about);
   const group = unreachableGroups(about.facts).find(({ nodes, isSuspect }) => isSuspect && nodes.includes(about.node));
   if (group) return orReserving(wayOutOfGroup(about.facts, group), group.nodes);
   const [way, migration] = [orReserving(repair(about), [about.node]), migrationText(about.facts, about.node)];
   return migration === undefined ? way : person(`${migration}\n${way.text}`);
-}
-
-/** Nothing says why the node does not work, so a new VM is the cure. Only one node can get it first. */
-function repair({ facts, found, node }: Case): WayOut {
-  const having = (...kinds: NodeKind[]): NodeCause[] => found.filter(({ kind }) => kinds.includes(kind));
-  if (!('value' in facts.kubernetes)) return repairWithoutApi(facts, node);
-  const gone = goneNodes({ found });
-  if (gone.length > 0) return command('give the nodes without a VM a new one first', 'roll', '--replace', ...gone);
-  const broken = [...new Set(found.filter(({ kind }) => NODE_ROWS[kind].isDown).map((one) => one.node))];
-  // No other node can leave before a control plane without a healthy member or API server, and nothing excuses that.
-  const members = broken.filter(
-    (one) =>
-      one.member.role === 'controlplane' &&
-      (!valueOf(one.etcd) || having('api server down').some((it) => it.node === one)),
-  );
-  if (members.length > 1)
-    return person(
-      `Fix it, or restart its VM in Proxmox. No node is replaced while two control planes are down.\nIf that does not help: ${DEAD_MACHINE}`,
-    );
-  const due = broken.filter((one) => having(...NEED_NEW_VM).some((it) => it.node === one));
-  const chosen = members[0] ?? due.find((one) => one.hasOfflineReplicas) ?? due[0] ?? node;
-  const { member: first } = chosen;
-  if (first.metal)
-    return withText(
-      command(`see why ${first.name} does not work, which has no VM to replace`, 'health', first.name),
-      `If you cannot repair it, switch it off, remove it from the stack file, and run: ${proxOps('roll')}`,
-    );
-  const isOnly =
-    first.role === 'controlplane' && facts.nodes.filter(({ member }) => member.role === 'controlplane').length === 1;
-  // Its replacement needs the API server that it would cure.
-  if (isOnly && members.includes(chosen))
-    return withLastResort(
-      commandAfter(
-        `${first.name} may only be starting, so try again in two minutes. To read its logs`,
-        'health',
-        first.name,
-      ),
-      facts,
-      chosen,
-    );
-  const offline = broken.filter((one) => one !== chosen && one.hasOfflineReplicas).map(({ member }) => member.name);
-  if (offline.length > 0)
-    return person(
-      `Bring ${named(offline)} back first. ${first.name} is not replaced while the replicas of another node are offline. ` +
-        `If no node can be repaired: ${DEAD_MACHINE}`,
-    );
-  const excusing = excusingOthers(found, first.name);
-  if (chosen.onlyCopies?.length) return restartWithData(facts, chosen, excusing);
-  const words = ['roll', first.isRemoved ? '--nodes' : '--replace', first.name, ...excusing];
-  const [listed, guest] = [kubernetesNodeOf(facts, first), guestOf(facts, first)];
-  if (!listed || !isUnreachable(listed) || !guest?.running)
-    return commandAfter(
-      `Fix it, or replace ${excusing.length > 0 ? 'the broken nodes one by one' : 'it first'}`,
-      ...words,
-    );
-  // Its next VM gets etcd from the running one, so it must not be stopped.
-  if (isOnly)
-    return withLastResort(
-      withText(
-        command('read its logs', 'health', first.name),
-        'If it hangs, restart its machine. The only control plane cannot be replaced while its kubelet does not answer.',
-      ),
-      facts,
-      chosen,
-    );
-  // Its pods may still write to their volumes.
-  const stop = onHost(`replace ${first.name} if you cannot fix it`, guest.host, ['qm', 'stop', guest.vmid]);
-  return inSequence(stop, commandAfter('Then run', ...words));
 }

@@ -1,6 +1,7 @@
 import type { WayOut } from '../runtime/findings/finding.js';
 import { proxOps } from '../runtime/findings/remedy.js';
-import { command, person, withText } from '../runtime/findings/ways.js';
+import { rollbackWithNewVm } from '../runtime/findings/destructive.js';
+import { person, withText } from '../runtime/findings/ways.js';
 
 /**
  * How a machine that does not answer after an installation gets its previous Talos. Another restart would boot the new one.
@@ -12,7 +13,7 @@ export function wayToPreviousTalos(name: string, vmId: number | undefined, hasAp
   if (vmId === undefined || !hasApi)
     return person(`Open ${menu}.\nThen keep that release for later boots: ${proxOps(`rollback ${name}`)}`);
   return withText(
-    command('give it a new VM with its previous release', 'rollback', name),
+    rollbackWithNewVm({ node: name, is: 'no boot' }),
     `To keep its VM instead, do this before that command: open ${menu}.`,
   );
 }

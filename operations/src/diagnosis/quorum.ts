@@ -1,19 +1,16 @@
 import { hasLeader } from '../cluster/etcdView.js';
 import type { WayOut } from '../runtime/findings/finding.js';
 import { valueOf } from '../runtime/read.js';
-import { proxOps } from '../runtime/findings/remedy.js';
-import { REBUILD } from '../runtime/findings/runbooks.js';
-import { shellWord } from '../runtime/shellWord.js';
+import { type Evidence, isSome, restoreOrRebuild } from '../runtime/findings/destructive.js';
 import { person } from '../runtime/findings/ways.js';
 import { named } from '../runtime/words.js';
 import { type Diagnosed, firstCause, type RowDetails } from './cause.js';
 import type { ClusterKind, CauseKind } from '../runtime/findings/causeKinds.js';
 import { type DiagnosisFacts, guestOf, type NodeFacts } from './facts.js';
+import { evidenceOf } from './evidence.js';
+import { IF_NOT } from './unknownCause.js';
 
 /* No node can be replaced without etcd. So while it has no quorum, the first step is one that needs no Kubernetes API. */
-
-/** The last line of advice for control planes that cannot be replaced. */
-export const FROM_BACKUP = `If that does not help, restore the control planes from a Proxmox backup, or start etcd from a snapshot: ${REBUILD}`;
 
 /** The node has lost its system disk, and with it its copy of etcd. */
 const WITHOUT_DISK: CauseKind[] = ['vm missing', 'host lost', 'no configuration'];
@@ -27,7 +24,7 @@ function controlPlanes({ nodes }: DiagnosisFacts): NodeFacts[] {
   return nodes.filter(({ member }) => member.role === 'controlplane');
 }
 
-export function leavesNoMajority(names: unknown[], facts: DiagnosisFacts): boolean {
+function leavesNoMajority(names: unknown[], facts: DiagnosisFacts): boolean {
   return names.length > 0 && 2 * names.length >= controlPlanes(facts).length;
 }
 
@@ -77,7 +74,7 @@ export function restoredText(facts: DiagnosisFacts): string {
 export function describeLostQuorum(facts: DiagnosisFacts, causes: readonly Diagnosed[]): RowDetails {
   const down = downMembers(causes);
   const steps = down.flatMap((name) => firstCause(causes, name) ?? []).filter((cause) => !needsApi(cause));
-  const next = (steps.find((step) => step.next.command) ?? steps[0])?.next ?? rebuilding(facts, down);
+  const next = (steps.find((step) => step.next.command) ?? steps[0])?.next ?? lastResort(facts, causes);
   const message = `etcd has lost its quorum, and no node can be replaced until it is back. ${restoredText(facts)}`;
   return { code: 'etcd-member-unhealthy', object: 'etcd', message: message.trim(), next };
 }
@@ -85,22 +82,23 @@ export function describeLostQuorum(facts: DiagnosisFacts, causes: readonly Diagn
 export function describeLostEtcd(facts: DiagnosisFacts, causes: readonly Diagnosed[]): RowDetails {
   const lost = lostMembers(causes);
   const message = `etcd cannot start again, because its data on ${named(lost)} is gone.`;
-  return { code: 'etcd-lost', object: 'etcd', message, next: rebuilding(facts, lost) };
+  return { code: 'etcd-lost', object: 'etcd', message, next: lastResort(facts, causes) };
 }
 
-/** It is no command, because a person must choose, and one of the two ways deletes VMs. */
-export function rebuilding(facts: DiagnosisFacts, lost: string[]): WayOut {
-  const survivor = controlPlanes(facts).find(({ etcd }) => valueOf(etcd))?.member.name;
-  const rebuild = (file: string): string => proxOps(`rebuild --snapshot ${file}`);
-  const { etcdSnapshot: saved } = facts;
-  const fromSaved = saved
-    ? `Then start etcd from the snapshot of ${new Date(saved.at).toISOString().slice(0, 10)}: ${rebuild(shellWord(saved.path))}`
-    : `This machine has no etcd snapshot. Without one, your volumes are not found again. For the next step, see ${REBUILD}`;
-  return person(
-    [
-      `If you have Proxmox backups of ${named(lost)}, restore them with the same VM ids. Then run: ${proxOps('status')}`,
-      `Otherwise, rebuild the cluster. First delete what is left of it, except its data disks: ${proxOps('destroy')}`,
-      survivor ? `Then start etcd from the snapshot that this saves from ${survivor}: ${rebuild('FILE')}` : fromSaved,
-    ].join('\n'),
+function lastResort(facts: DiagnosisFacts, causes: readonly Diagnosed[]): WayOut {
+  const evidence = controlPlanes(facts).flatMap((node) =>
+    causes.flatMap(({ cause }) => (cause.node === node.member.name && evidenceOf(cause.kind, node)) || []).slice(0, 1),
   );
+  return fromBackups(facts, evidence) ?? person(`Bring ${named(downMembers(causes))} back.\n${IF_NOT}`);
+}
+
+/** Undefined unless the evidence is against the data of so many members that etcd cannot get its quorum again. */
+export function fromBackups(facts: DiagnosisFacts, evidence: Evidence[]): WayOut | undefined {
+  const members = controlPlanes(facts);
+  const lost = evidence
+    .filter(({ node }) => members.some(({ member }) => member.name === node))
+    .sort((one, other) => one.node.localeCompare(other.node));
+  if (!isSome(lost) || !leavesNoMajority(lost, facts)) return undefined;
+  const survivor = members.find(({ etcd }) => valueOf(etcd))?.member.name;
+  return restoreOrRebuild(lost, { survivor, saved: facts.etcdSnapshot });
 }

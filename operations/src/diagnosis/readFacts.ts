@@ -32,7 +32,8 @@ import { findUnavailableVolume } from './unavailableVolume.js';
 import { readUnmetCondition } from './unmetCondition.js';
 import { readVmDisks } from './vmDisks.js';
 import type { ClusterView } from '../cluster/view.js';
-import type { Settings } from '../runtime/contract/contract.js';
+import type { Step } from '../step/step.js';
+import { readDamage, readMinutesSinceRestart } from './evidence.js';
 
 type Clients = Pick<Session, 'kubernetes' | 'apiServers' | 'talos' | 'proxmox' | 'linstor'>;
 
@@ -44,6 +45,8 @@ export interface ClusterInState extends Pick<DiagnosisFacts, 'etcdQuota' | 'expi
   /** By node. */
   installations?: (lists: Lists) => Promise<Map<string, Pick<NodeFacts, 'installed' | 'mayStillBoot'>>>;
   leaseNamespace: string;
+  /** Milliseconds since the epoch. Absent: no restart of a VM counts. */
+  now?: number;
   settings?: LossSettings;
   /** A kubelet may report the address of another network. Absent: no reported address counts. */
   isInSubnet?: (address: string) => boolean;
@@ -105,6 +108,7 @@ export async function readFacts(
     if (answer.machine !== 'ours' || node.otherUuid !== undefined)
       node.reportedAddress ??= await leasedAddress(clients, facts, member);
   });
+  await readEvidence(clients, facts, expected);
   await readCopies(view, facts, expected);
   return { ...facts, linstor: await linstor };
 }
@@ -112,7 +116,7 @@ export async function readFacts(
 /** The same for a step. It has no state, so its nodes are those that Kubernetes, etcd and Proxmox list. Never throws. */
 export async function readListedFacts(
   view: ClusterView,
-  settings: Settings,
+  { settings, ctx }: Pick<Step, 'settings' | 'ctx'>,
   apiServers?: Lists['apiServers'],
 ): Promise<DiagnosisFacts> {
   const [kubernetes, etcd, proxmox] = await Promise.all([
@@ -122,13 +126,24 @@ export async function readListedFacts(
   ]);
   const lists = { kubernetes, etcd, proxmox, apiServers };
   const members = listedMembers(lists, settings.goneNodes);
-  return readFacts(view, { members, settings, leaseNamespace: settings.leaseNamespace }, lists);
+  return readFacts(view, { members, settings, leaseNamespace: settings.leaseNamespace, now: ctx.clock.now() }, lists);
 }
 
 /** Its controller is a pod, so it is not asked while Kubernetes is down. */
 async function readLinstor(view: ClusterView, { kubernetes }: Lists): Promise<Lists['linstor']> {
   const { linstor } = view.session;
   return linstor && 'value' in kubernetes ? tryRead(() => view.once(readView, linstor)) : undefined;
+}
+
+/** Only a node that was suspect has been asked about its machine. */
+async function readEvidence(clients: Clients, facts: DiagnosisFacts, { now }: ClusterInState): Promise<void> {
+  await fewAtOnce(
+    facts.nodes.filter(({ machine }) => machine !== undefined),
+    async (node) => {
+      if (now !== undefined) node.minutesSinceRestart = await readMinutesSinceRestart(clients, facts, node, now);
+      node.damage = await readDamage(clients, facts, node);
+    },
+  );
 }
 
 /** A machine that is off has another way out than a replacement. */
@@ -208,9 +223,14 @@ async function readVm({ proxmox }: Clients, facts: DiagnosisFacts, member: Membe
       readConfig(proxmox.writer, place),
       member.role === 'controlplane' ? resetSince('qmdestroy') : undefined,
     ]);
-    const { bridge, tag: vlan } = optionParts(config['net0']);
+    const { bridge, tag: vlan, link_down: linkDown } = optionParts(config['net0']);
     const unavailableVolume = await findUnavailableVolume(proxmox.writer, site, guest.host, config);
-    return { guestState: qmpstatus, wasReset, network: { bridge, vlan }, unavailableVolume };
+    return {
+      guestState: qmpstatus,
+      wasReset,
+      network: { bridge, vlan, isUnplugged: linkDown === '1' },
+      unavailableVolume,
+    };
   });
 }
 

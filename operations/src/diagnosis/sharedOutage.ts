@@ -1,6 +1,6 @@
 import type { WayOut } from '../runtime/findings/finding.js';
 import { valueOf } from '../runtime/read.js';
-import { DEAD_MACHINE } from '../runtime/findings/runbooks.js';
+import { UNKNOWN_CAUSE } from '../runtime/findings/runbooks.js';
 import { person } from '../runtime/findings/ways.js';
 import { named } from '../runtime/words.js';
 import type { RowDetails } from './cause.js';
@@ -110,7 +110,7 @@ export function wayOutOfGroup(facts: DiagnosisFacts, { nodes, shared, isSuspect 
     nodes.map(({ member }) => `VM ${member.vm?.vmId}`),
     Infinity,
   );
-  const consoles = `at the consoles of ${vms}, and restart those that hang. If they stay down: ${DEAD_MACHINE}`;
+  const consoles = `at the consoles of ${vms}, and restart those that hang. If they stay down: ${UNKNOWN_CAUSE}`;
   if (!isSuspect) return person(`Look ${consoles}`);
   const hosts = named([...new Set(nodes.flatMap((node) => connectionOf(facts, node).host ?? []))], Infinity);
   const link = [

@@ -5,7 +5,8 @@ import { ProxmoxError } from '../clients/proxmox/request.js';
 import { lookFor, storageOfVolume } from '../clients/proxmox/volumes.js';
 import { onError } from '../runtime/errors.js';
 import type { FindingWith, WayOut } from '../runtime/findings/finding.js';
-import { command, onHost, person } from '../runtime/findings/ways.js';
+import { newVm } from '../runtime/findings/destructive.js';
+import { onHost, person } from '../runtime/findings/ways.js';
 
 /* Can this VM start? A running VM survives the loss of a volume that it does not use. But Proxmox starts none without it. */
 
@@ -140,7 +141,7 @@ function wayOut(node: string, { vmId, host }: VmPlace, found: UnavailableVolume)
     );
   if (why === 'hidden')
     return person(`Give the API token the privilege Datastore.Allocate on /storage/${storage}, which shows snippets.`);
-  const replacing = (purpose: string): WayOut => command(purpose, 'roll', '--replace', node);
+  const replacing = (purpose: string): WayOut => newVm(`To ${purpose}`, [{ node, is: 'volume gone', volume }]);
   if (found.is === 'disk')
     return person(
       `Do not stop VM ${vmId}, which still has that file open. Back up its volumes from inside the cluster.

@@ -6,7 +6,7 @@ import type { Clock } from '../runtime/contract/contract.js';
 import { messageOf } from '../runtime/errors.js';
 import { until, type PollResult } from '../runtime/time/waiting.js';
 import { counted, ended } from '../runtime/words.js';
-import { proxOps } from '../runtime/findings/remedy.js';
+import { howToRebuildAgain } from '../runtime/findings/destructive.js';
 import { refusalsAbout } from '../runtime/findings/refusal.js';
 
 const refusal = refusalsAbout('etcd');
@@ -109,7 +109,7 @@ async function recovering(recovery: Recovery, hasFailedBefore: boolean): Promise
   throw refusal('etcd-snapshot-failed', {
     object: 'etcd snapshot',
     message: `etcd cannot start from the snapshot on ${name} (${state.reported}).`,
-    remedy: `run ${proxOps('destroy')}\nThen run ${proxOps('rebuild')} with another snapshot`,
+    remedy: howToRebuildAgain({ node: name, is: 'bad snapshot' }),
   });
 }
 

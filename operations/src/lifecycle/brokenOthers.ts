@@ -18,7 +18,7 @@ export async function wayPastBrokenNodes(step: Step, missing: string[]): Promise
     accept: ['continue without what is missing', [...broken.map(nodeSubject), ...missing]],
   };
   if (broken.length === 0) return accepting;
-  const facts = await readListedFacts(view, step.settings);
+  const facts = await readListedFacts(view, step);
   const needed = facts.nodes.filter(({ member }) => member.role === 'controlplane' && broken.includes(member.name));
   if (needed.length === 0) return accepting;
   const cause = causesOf(facts).find(({ node }) => needed.some(({ member }) => member.name === node));

@@ -69,7 +69,7 @@ export async function checkCluster(
   const found = preconditions(facts, intent);
   if (found.some(({ severity, brokenNode }) => severity === 'blocker' && brokenNode !== undefined)) {
     // Proxmox and the machines know why other nodes are broken.
-    const causes = causesIn(present, causesOf(await readListedFacts(view, settings, apiServers)), { settings });
+    const causes = causesIn(present, causesOf(await readListedFacts(view, step, apiServers)), { settings });
     refuseBlockers(preconditions({ ...facts, causes }, intent));
   }
   refuseBlockers(found);

@@ -14,6 +14,7 @@ import { isTornDown } from '../runtime/contract/teardown.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { messageOf } from '../runtime/errors.js';
 import { MEMORY_OF_PROCESS, type UpdateMemory } from './updateMemory.js';
+import { newVm } from '../runtime/findings/destructive.js';
 
 /*
  * The engine does not repeat the leave steps that an interrupted update has run. By now, the node may hold data again.
@@ -101,7 +102,7 @@ export async function refuseDeletedVm(
   if (!(await isDeleted().catch(() => false))) return;
   throw new Error(
     `The update stops, because VM ${node.vmId} of ${node.name} was deleted in Proxmox.\n` +
-      `To create a new one and let it join, run ${proxOps(`roll --replace ${node.name}`)}`,
+      newVm('To create a new one and let it join', [{ node: node.name, is: 'vm gone' }]).text,
   );
 }
 

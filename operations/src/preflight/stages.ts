@@ -4,7 +4,6 @@ import { causeFindings, hidesOthers, waitingChanges, type Intent } from '../diag
 import { distinctFindings, type Finding } from '../runtime/findings/finding.js';
 import { decideLosses } from '../runtime/findings/loss.js';
 import { valueOf } from '../runtime/read.js';
-import { DEAD_MACHINE } from '../runtime/findings/runbooks.js';
 import { aboutHost, aboutVm, concerns } from '../runtime/findings/subject.js';
 import { inSequence, person } from '../runtime/findings/ways.js';
 import { findNamed } from '../systems/linstor/rules.js';
@@ -153,7 +152,7 @@ function withWayToSatellite(findings: Finding[], { causes, snapshot }: DecisionF
   const inTheWay = causes.filter(({ cause, node }) => cause.kind === 'volume unavailable' && node === stopped.node);
   const cures = inTheWay.map(({ message: why, next: cure }) => ({ ...cure, text: `${why} ${cure.text}` }));
   const way = cures.length > 0 ? inSequence(...cures, stopped.next) : stopped.next;
-  const next = { ...way, text: `${message} ${way.text}\nIf that machine is dead: ${DEAD_MACHINE}` };
+  const next = { ...way, text: `${message} ${way.text}` };
   return findings.map((one) =>
     one.code === 'linstor-faulty' && one.cause?.kind === 'satellite offline' ? { ...one, next } : one,
   );

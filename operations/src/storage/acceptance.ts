@@ -2,7 +2,6 @@ import type { Settings } from '../runtime/contract/contract.js';
 import type { LastCopy } from './backend.js';
 import { listSetting } from '../runtime/findings/loss.js';
 import { boundName, covers } from '../runtime/findings/lossNames.js';
-import { proxOps } from '../runtime/findings/remedy.js';
 
 export type AcceptanceSettings = Pick<Settings, 'expendableVolumes' | 'safeDrivers'>;
 
@@ -63,13 +62,5 @@ function isNamedBy(copy: LastCopy, entry: string): boolean {
   if (wholeSystem) return lossNameOf(copy) === entry;
   return (
     covers(entry, lossNameOf(copy)) || (storageClass !== undefined && covers(entry, `storageClass:${storageClass}`))
-  );
-}
-
-/** For a node whose data disk is gone. */
-export function howToRestoreDisk(node: string): string {
-  return (
-    `If Proxmox has a backup of ${node} with its data disk, restore it with a free VM id, on the host that the stack file ` +
-    `names. Do not start it, and run: ${proxOps(`restore-disk ${node} --from VMID`)}`
   );
 }

@@ -60,7 +60,7 @@ describe('how a node differs from the stack file', () => {
     );
     assert.deepEqual(texts, [
       `'vm-down': k8s-work-1 is down, because its VM ${wanted.vmId} is stopped. To start it: npx prox-ops start`,
-      `'vm-down': k8s-work-1 is down, because its VM ${wanted.vmId} does not exist. To create it again: npx prox-ops roll --replace k8s-work-1`,
+      `'vm-down': k8s-work-1 is down, because its VM ${wanted.vmId} does not exist. To create it again (k8s-work-1 has no VM): npx prox-ops roll --replace k8s-work-1`,
       `'vm-down': k8s-work-1 is down, because its host ${wanted.host} is offline. Switch that host on. If it never returns: docs/outages.md, 'A Proxmox host is dead'`,
     ]);
   });

@@ -77,10 +77,7 @@ describe('the causes of a cluster', () => {
       facts.nodes[2]!.member.gains = gains;
       return causesOf(facts)[0]?.next.command?.join(' ');
     };
-    assert.deepEqual(
-      [advised(['disk']), advised(['memory'])],
-      ['prox-ops roll --nodes w2', 'prox-ops roll --replace w2'],
-    );
+    assert.deepEqual([advised(['disk']), advised(['memory'])], ['prox-ops roll --nodes w2', 'prox-ops health w2']);
   });
 });
 

@@ -27,7 +27,7 @@ describe('several broken nodes', () => {
   it('are replaced one by one with the option that the blocker names', async () => {
     world.linstor.find('w2').connection_status = 'OFFLINE';
     world.pod('nfs-csi-x', 'w2', { metadata: of('DaemonSet', 'nfs-csi'), status: { conditions: [] } });
-    assert.match(await site.plan(), /prox-ops roll --replace w1 --set rollout.acceptMissing=node\/w2$/m);
+    assert.match(await site.plan(), /To change w1 first anyway: .*--set rollout.acceptMissing=node\/w2$/m);
     await expectStepError(site.firstStep(), /while w2 is unhealthy\. w2 is not Ready/);
     world.set({ acceptMissing: ['node/w2'] });
     assert.equal(await site.plan(), '');
@@ -49,14 +49,14 @@ describe('several broken nodes', () => {
   it('must all be named', async () => {
     world.fillDisk('w3');
     world.set({ acceptMissing: ['node/w2'] });
-    assert.match(await site.plan(), /^blocker - node w3: .*acceptMissing=node\/w2,node\/w3$/);
+    assert.match(await site.plan(), /^blocker - node w3: [^]*acceptMissing=node\/w2,node\/w3$/);
     await expectStepError(site.firstStep(), /while w3 is unhealthy\. w3 has DiskPressure/);
   });
 
   it('begin with the control plane, whose etcd member is never excused', async () => {
     world.ready('c1', false);
     world.machine('c1').reachable = false;
-    assert.match(await site.plan(), /--replace c1 --set rollout.acceptMissing=node\/w1,node\/w2/);
+    assert.match(await site.plan(['c1']), /To change c1 first anyway: .*acceptMissing=node\/w1,node\/w2/);
     world.set({ acceptMissing: ['node/c1', 'node/w1', 'node/w2'] });
     assert.match(await site.plan(), /blocker - etcd/);
     await expectStepError(site.firstStep(), /etcd member c1 is not healthy/);

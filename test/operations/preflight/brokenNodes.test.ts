@@ -35,7 +35,7 @@ describe('a broken node in the preflight', () => {
     home.world.ready('w1', false);
     const findings = await home.findings(['w1', 'w2']);
     assert.deepEqual(codes(findings, 'blocker'), ['node-unhealthy']);
-    assertBlocks(findings, 'node-unhealthy', 'roll --replace w1');
+    assertBlocks(findings, 'node-unhealthy', 'A run that changes only w1 is not blocked');
     assert.deepEqual(codes(await home.findings(['w1']), 'blocker'), []);
   });
 

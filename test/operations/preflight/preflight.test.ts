@@ -175,7 +175,10 @@ describe('preflight of a rollout', () => {
     world.ready('w2', false);
     const advice = async () =>
       (await preflight(world, [])).map(({ severity, next }) => `${severity}: ${next?.text ?? 'nothing to do'}`);
-    assert.match((await advice()).join(), /^warning: Fix it.* roll --replace w2$/);
+    assert.match(
+      (await advice()).join(),
+      /^warning: The cause is not known\. To read its logs: npx prox-ops health w2$/m,
+    );
     world.proxmox.off.add(8012);
     assert.match((await advice()).join(), /^warning: To start it: npx prox-ops start$/);
   });

@@ -321,7 +321,10 @@ export class Machines {
     this.clock.after(SILENT_AFTER, () => {
       const path = `/api/v1/nodes/${node}`;
       if (this.serves(node) || !this.api.at(path)) return;
-      this.api.change(path, { status: { conditions: [{ type: 'Ready', status: 'Unknown' }] } });
+      const [before] = this.api.at(path).status?.conditions ?? [];
+      const lastTransitionTime =
+        before?.status === 'Unknown' ? before.lastTransitionTime : new Date(this.clock.now()).toISOString();
+      this.api.change(path, { status: { conditions: [{ type: 'Ready', status: 'Unknown', lastTransitionTime }] } });
       this.workloads.fail(node);
     });
   }

@@ -11,7 +11,7 @@ import { snapshotFindings, withoutSnapshotsOn } from './snapshotFindings.js';
 import { lastSnapshots, snapshotName } from './snapshots.js';
 import { named } from '../../runtime/words.js';
 import { command, person } from '../../runtime/findings/ways.js';
-import { howToRestoreDisk } from '../../storage/acceptance.js';
+import { howToRestoreDisk } from '../../runtime/findings/destructive.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -82,7 +82,9 @@ export function lostNodeFindings(view: LinstorView, node: string): Finding[] {
       node,
       object: 'LINSTOR',
       message: `${node} cannot get an empty disk, because no other node has a good copy of ${named(only)} in LINSTOR.`,
-      next: person(`${howToRestoreDisk(node)}\nOnly if you accept the loss of that data: linstor node lost ${node}`),
+      next: person(
+        `${howToRestoreDisk({ node, is: 'data disk gone' })}\nOnly if you accept the loss of that data: linstor node lost ${node}`,
+      ),
     }),
   ];
 }

@@ -1,7 +1,7 @@
 import { countBy } from 'es-toolkit/array/countBy';
 import { sumBy } from 'es-toolkit/math/sumBy';
 import type { LinstorLayer, LinstorNode, LinstorResource, LinstorSnapshot, LinstorVolume } from './client/types.js';
-import { DEAD_MACHINE } from '../../runtime/findings/runbooks.js';
+import { OFFLINE_SATELLITE } from '../../runtime/findings/runbooks.js';
 import { KIB } from '../../runtime/sizes.js';
 
 /** LINSTOR's names are case-insensitive, and some of its properties have them in capitals. */
@@ -246,8 +246,8 @@ export function nodeFaults(view: Satellites, away: readonly string[] = []): stri
       const flags = (node.flags ?? []).filter((flag) => LEAVING.includes(flag));
       const why = [...(node.connection_status === 'ONLINE' ? [] : [node.connection_status]), ...flags];
       // `linstor node lost` would forget replicas that return on a kept data disk: never suggest it without the runbook.
-      const dead = node.connection_status === 'OFFLINE' ? ` (if its machine is dead: ${DEAD_MACHINE})` : '';
-      return why.length > 0 ? [`satellite ${node.name}: ${why.join(', ')}${dead}`] : [];
+      const runbook = node.connection_status === 'OFFLINE' ? ` (see ${OFFLINE_SATELLITE})` : '';
+      return why.length > 0 ? [`satellite ${node.name}: ${why.join(', ')}${runbook}`] : [];
     });
 }
 

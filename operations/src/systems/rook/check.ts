@@ -66,7 +66,7 @@ function problemOf(
   const remedy =
     curedBy === undefined
       ? [advice, ...waysAround(ceph, codes, accepted)].join(' ')
-      : `Repair ${curedBy}, or replace it first: ${proxOps(`roll --replace ${curedBy}`)}`;
+      : `Repair ${curedBy} first. To see how: ${proxOps('status')}`;
   return reporting([health, ...codes.map(withMessage)].join(', ') + crashed, remedy, {
     // A lasting warning among them may be muted in Ceph, and then no longer counts when Ceph has recovered.
     ...(codes.some(endsByItself) && codes.every((one) => endsByItself(one) || !one.isError) && { recovering: true }),

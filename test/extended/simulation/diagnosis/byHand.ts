@@ -88,7 +88,7 @@ export const BY_HAND: [says: RegExp, act: Act][] = [
     /Stop and remove (.+) in Proxmox/,
     ({ site }, [vms]) => nodesIn(vms).forEach((node) => site.proxmox.byHand.remove(vmIdOf(node))),
   ],
-  [/Fix it, or restart its VM in Proxmox/, (owner) => repair(owner, broken(owner).slice(0, 1))],
+  [/Look at the console of (\w+), and check that/, (owner, [node]) => repair(owner, [node!])],
   [/look at their consoles, and restart those that hang/, (owner) => repair(owner, broken(owner))],
   [/at the consoles of .*, and restart those that hang/, (owner) => repair(owner, broken(owner))],
   [/If Proxmox has a backup of (\w+), restore it over VM/, (owner, [node]) => restore(owner, [node!])],

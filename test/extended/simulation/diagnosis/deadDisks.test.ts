@@ -67,7 +67,7 @@ describe('a VM without its system disk', function () {
       await day.outages.replaceDisk('loki', 'local-lvm');
       const { exitCode, printed } = await day.run('roll --replace w3');
       assert.deepEqual([exitCode, day.site.isUnfinished()], [2, false], printed);
-      const [, line] = /with an empty disk, run on loki: (.*)/.exec(await day.status())!;
+      const [, line] = /with an empty disk.*, run on loki: (.*)/.exec(await day.status())!;
       assert.equal((await day.site.deletions.advised(() => day.site.shell(line!.split(' '), 'loki'))).exitCode, 0);
       if (system === 'ceph') await day.site.run(['roll', '--replace', 'w3']);
       await new PastingOwner(day.site).followAdvice();

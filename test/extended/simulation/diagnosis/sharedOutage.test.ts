@@ -80,24 +80,23 @@ describe('the advice for several broken nodes', function () {
     });
 });
 
-describe('the advice for a broken node with the only copy of a volume', function () {
+describe('the advice for a machine in maintenance mode with the only copy of a volume', function () {
   this.timeout(120_000);
 
-  for (const kind of ['machine silent', 'not ready', 'pressure'] as const)
-    for (const volume of ['addLocalVolume', 'addPhotos'] as const)
-      it(`is a replacement only if the preflight allows it: ${kind}, ${volume}`, async () => {
-        const day = await withTroubles({ [kind]: ['w2'] });
-        day.site.site.world[volume]('w2');
-        const printed = await day.status();
-        const roll = await day.run('roll --replace w2');
-        const wouldLose = /be lost with the VM of w2/.test(roll.printed);
-        assert.equal(/roll --replace w2/.test(printed), !wouldLose, `${printed}\n${roll.printed}`);
-        assert.equal(/qm reset 112\n.*only copy of .* plan --replace w2/.test(printed), wouldLose, printed);
-        if (volume === 'addLocalVolume') assert.ok(wouldLose, roll.printed);
-      });
+  for (const volume of ['addLocalVolume', 'addPhotos'] as const)
+    it(`is a replacement only if the preflight allows it: ${volume}`, async () => {
+      const day = await withTroubles({ 'no configuration': ['w2'] });
+      day.site.site.world[volume]('w2');
+      const printed = await day.status();
+      const roll = await day.run('roll --replace w2');
+      const wouldLose = /be lost with the VM of w2/.test(roll.printed);
+      assert.equal(/roll --replace w2/.test(printed), !wouldLose, `${printed}\n${roll.printed}`);
+      assert.equal(/only copy of .* plan --replace w2/.test(printed), wouldLose, printed);
+      if (volume === 'addLocalVolume') assert.ok(wouldLose, roll.printed);
+    });
 
   it('is a replacement once the loss is accepted', async () => {
-    const day = await withTroubles({ 'not ready': ['w2'] });
+    const day = await withTroubles({ 'no configuration': ['w2'] });
     day.site.site.world.addLocalVolume('w2');
     day.edit({ 'rollout.expendableVolumes': ['*/cache'] });
     assert.match(await day.status(), /roll --replace w2/);

@@ -160,7 +160,10 @@ describe('Longhorn: the plan and the first step agree', () => {
   it('do not propose a loss because the first node of the run is dead', async () => {
     volume(['w1', 'w2'], { currentNodeID: 'w2' });
     home.world.ready('w1', false);
-    assert.match(await home.plan(['w1', 'w2']), /^blocker - node w1: node-unhealthy: .*roll --replace w1$/);
+    assert.match(
+      await home.plan(['w1', 'w2']),
+      /^blocker - node w1: node-unhealthy: .*changes only w1 is not blocked\.$/,
+    );
     assert.equal(await home.plan(['w1']), '');
   });
 });

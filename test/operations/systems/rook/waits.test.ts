@@ -71,7 +71,7 @@ describe('Rook-Ceph: the plan and the steps agree', () => {
   it('replace a dead node whose daemons cause all warnings, and no other node', async () => {
     dies();
     assert.equal(await home.plan(['w1'], KEEPS_DISK), '');
-    assert.match(await home.plan(['w2'], KEEPS_DISK), /^blocker - ceph: .*roll --replace w1$/m);
+    assert.match(await home.plan(['w2'], KEEPS_DISK), /^blocker - ceph: .*Repair w1 first.*prox-ops status$/m);
     await home.firstStep(KEEPS_DISK);
   });
 

@@ -1,12 +1,6 @@
 import { partition } from 'es-toolkit/array/partition';
 import type { Settings } from '../../../runtime/contract/contract.js';
-import {
-  acceptedBy,
-  howToRestoreDisk,
-  isLossAccepted,
-  lossNameOf,
-  withIdsOfGoneVm,
-} from '../../../storage/acceptance.js';
+import { acceptedBy, isLossAccepted, lossNameOf, withIdsOfGoneVm } from '../../../storage/acceptance.js';
 import type { LastCopy } from '../../../storage/backend.js';
 import { mayBeOnDataDisk } from '../../../storage/dataDisk.js';
 import { describeCopy, copyName } from '../../../storage/guard.js';
@@ -15,6 +9,7 @@ import { ended, named, sentence } from '../../../runtime/words.js';
 import { howToAcceptLoss } from '../../../runtime/findings/loss.js';
 import { entriesNamed } from '../../../runtime/findings/lossNames.js';
 import { person, withText } from '../../../runtime/findings/ways.js';
+import { howToRestoreDisk } from '../../../runtime/findings/destructive.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -96,7 +91,7 @@ function ofCopy(copy: LastCopy, machine: string, isUnconfirmed: boolean): { mess
 function ofGoneCopy(copy: LastCopy, node: string): { message: string; next: WayOut } {
   const restore =
     mayBeOnDataDisk(copy) || copy.place === 'device'
-      ? howToRestoreDisk(node)
+      ? howToRestoreDisk({ node, is: 'data disk gone' })
       : `If Proxmox has a backup of the VM of ${node}, restore it with its own id.`;
   return {
     message: `${copyName(copy)} would be missing on the new VM of ${node}, because its only copy was on a disk that is gone.`,

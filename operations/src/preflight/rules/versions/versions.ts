@@ -134,11 +134,8 @@ function downgrade(
     message: `${name} cannot go back from Kubernetes ${found} to ${release.kubernetes} in place, because an older minor release may not understand the data of a newer one.`,
     next:
       role === 'worker'
-        ? person(`Keep v1.${now.minor}, or replace the node: ${proxOps(`roll --replace ${name}`)}`)
-        : withText(
-            insteadOfDowngrade(release.talos, found),
-            `Or give it a new VM: ${proxOps(`roll --replace ${name}`)}`,
-          ),
+        ? person(`Keep Kubernetes v1.${now.minor} for ${name}.`)
+        : insteadOfDowngrade(release.talos, found),
   });
 }
 

@@ -1,7 +1,7 @@
 import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import type { Comparison } from '../plan/drift/compare';
 import { unreadText } from '../plan/drift/differenceText';
-import type { RollPlan } from '../plan/rollPlan';
+import type { Plan } from '../plan/rollPlan';
 import type { StackStatus } from '../plan/stackStatus';
 import { isUnanswered } from '../plan/unanswered';
 import { CommandError, ExitCode } from '../run/exit';
@@ -41,11 +41,11 @@ interface Known {
  * @throws CommandError if the answer is not known.
  */
 export async function exitCodeOfPlan(
-  plan: RollPlan,
+  plan: Plan,
   { machines, lease }: Known,
   mayBeOutdated: () => Promise<boolean>,
 ): Promise<ExitCode> {
-  const { nodes, prepare, remaining, removed = [], components = [], takenBack = [], manualChanges = [] } = plan;
+  const { nodes, prepare, remaining, removed, components, takenBack, manualChanges } = plan;
   const changed = manualChanges.filter((one) => !isUnanswered(one));
   const found = [
     nodes,
@@ -55,7 +55,7 @@ export async function exitCodeOfPlan(
     components,
     takenBack,
     changed,
-    plan.held ?? [],
+    plan.held,
     machines?.edits ?? [],
     machines?.manualChanges ?? [],
   ];

@@ -1,6 +1,6 @@
 import { formBatches, nextBatch, type Batch } from '@prox-ops/operations/preflight/batches/batches';
 import type { Stack } from '@pulumi/pulumi/automation';
-import type { PlannedNode } from './rollPlan';
+import { EMPTY_PLAN, type PlannedNode } from './rollPlan';
 import { readClusterSnapshot, type RolloutContext } from './rolloutContext';
 import { preflightRequest } from './preflightRequest';
 import { StackView } from '../engine/view';
@@ -26,7 +26,7 @@ export function planBatches(
   { parallel, ownNode }: BatchOptions,
 ): PlannedBatch[] {
   if ('unbuilt' in snapshot) return nodes.map((node) => ({ nodes: [node], alone: 'the cluster was never built' }));
-  const request = preflightRequest({ nodes, prepare: [] }, config);
+  const request = preflightRequest({ ...EMPTY_PLAN, nodes }, config);
   return formBatches(snapshot, request, parallel, alwaysAlone(ownNode)).map((batch) => planned(batch, nodes));
 }
 
@@ -40,7 +40,7 @@ export async function planNextBatch(
   const view = new StackView(stack);
   const [config, snapshot] = [await view.config(), await readClusterSnapshot(view)];
   if ('unbuilt' in snapshot) return { nodes: left.slice(0, 1), alone: snapshot.unbuilt };
-  const request = preflightRequest({ nodes: left, prepare: [] }, config);
+  const request = preflightRequest({ ...EMPTY_PLAN, nodes: left }, config);
   return planned(nextBatch(snapshot, request, parallel, alwaysAlone(ownNode)), left);
 }
 

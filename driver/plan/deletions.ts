@@ -29,7 +29,7 @@ import { ownerIn } from '../engine/state/owner';
 import { HEALTH_GATE_TYPE, type StackState, type StateResource, VM_TYPE } from '../engine/state/state';
 import { nodeOfResource } from '../run/urn';
 import { permissionsOf } from './permissions';
-import { isOnlyDeleted, type RollPlan } from './rollPlan';
+import { isOnlyDeleted, type Plan } from './rollPlan';
 import { isUsersChange } from '../engine/pulumi/changes';
 import { doubtText, type InterruptedCreation } from '../engine/vms/interruptedCreations';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
@@ -37,14 +37,14 @@ import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { concerns, aboutVm } from '@prox-ops/operations/runtime/findings/subject';
 import { OTHER_TEMPLATE_IDS } from '@prox-ops/operations/preflight/rules/proxmox/proxmox';
 
-type Plan = Pick<RollPlan, 'nodes' | 'changes'>;
+type Planned = Pick<Plan, 'nodes' | 'changes'>;
 
 const { blocker, warning } = findingsAbout('proxmox');
 
 /** Asks about each VM that this plan may delete. The guard of each asks again, right before its deletion. */
-export function readDeletions(stack: Stack, state: StackState, plan: Plan): Promise<Deletion[]> {
+export function readDeletions(stack: Stack, state: StackState, plan: Planned): Promise<Deletion[]> {
   const permissions = permissionsOf({ ...plan, remaining: [] });
-  const deleted = (plan.changes ?? []).filter(
+  const deleted = plan.changes.filter(
     ({ type, ops }) => type === VM_TYPE && ops.some((op) => /^(delete|replace)/.test(op)),
   );
   const isDoomed = ({ urn, parent }: StateResource): boolean => {
@@ -106,7 +106,7 @@ function isUnreachableTemplate({ vm, verdict }: Deletion): boolean {
 }
 
 /** The last changes of a run. One update deletes all unused templates and images, so they stay while one is out of reach. */
-export function withoutLeftovers(remaining: RollPlan['remaining'], deletions: Deletion[]): RollPlan['remaining'] {
+export function withoutLeftovers(remaining: Plan['remaining'], deletions: Deletion[]): Plan['remaining'] {
   if (!deletions.some(isUnreachableTemplate)) return remaining;
   return remaining.filter((change) => !isOnlyDeleted(change) || change.node !== undefined || isUsersChange(change));
 }
@@ -115,7 +115,7 @@ export function withoutLeftovers(remaining: RollPlan['remaining'], deletions: De
  * Whether an update of the whole stack has left only those. The engine deletes last, so all its other changes have succeeded.
  * @param failure the findings of its error.
  */
-export function hasLeftOnlyLeftovers({ remaining, deletions = [] }: RollPlan, failure: readonly Finding[]): boolean {
+export function hasLeftOnlyLeftovers({ remaining, deletions }: Plan, failure: readonly Finding[]): boolean {
   const isRefused = (one: Deletion): boolean =>
     isUnreachableTemplate(one) &&
     failure.some((finding) => finding.code === 'vm-not-deletable' && concerns(finding, aboutVm(one.vm.vmId)));
@@ -137,7 +137,7 @@ export function confirmedDeletionsIn(deletions: Deletion[]): ConfirmedDeletions 
 }
 
 /** Whether a plan has a doubt about a VM that the confirmed one did not show. */
-export function needsMoreConsent(next: Pick<RollPlan, 'deletions'>, confirmed: Pick<RollPlan, 'deletions'>): boolean {
+export function needsMoreConsent(next: Pick<Plan, 'deletions'>, confirmed: Pick<Plan, 'deletions'>): boolean {
   const shown = (confirmed.deletions ?? []).map(doubtText);
   return (next.deletions ?? []).map(doubtText).some((doubt) => doubt !== '' && !shown.includes(doubt));
 }

@@ -4,6 +4,7 @@ import type { PlanOptions } from '../../config/planner/planner';
 import { askPreflight } from './preflightReport';
 import { absenceOf } from './preflightRequest';
 import type { RolloutContext } from './rolloutContext';
+import { EMPTY_PLAN } from './rollPlan';
 
 /** What happens to the storage, the VM and the next boot depends on the method. */
 const OF_EVERY_DRAIN: Finding['topic'][] = ['lock', 'budget', 'pod', 'scheduling', 'health'];
@@ -27,6 +28,6 @@ export async function findEarlyBlockers(
     )
     .map(({ recorded }) => absenceOf(recorded.node, 'drain', recorded.release.talos));
   if (drained.length === 0) return [];
-  const { findings } = await askPreflight(stack, { nodes: drained, prepare: [] }, cluster, [], []);
+  const { findings } = await askPreflight(stack, { ...EMPTY_PLAN, nodes: drained }, cluster, [], []);
   return findings.filter(({ severity, topic }) => severity === 'blocker' && OF_EVERY_DRAIN.includes(topic));
 }

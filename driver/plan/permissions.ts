@@ -3,14 +3,14 @@ import { allows, type Harm, NOTHING, type NodePermission } from '@prox-ops/opera
 import type { ResourceChange } from '../engine/pulumi/changes';
 import type { Permissions } from '../engine/pulumi/engine';
 import { VM_TYPE } from '../engine/state/state';
-import type { PlannedNode, RollPlan } from './rollPlan';
+import type { PlannedNode, Preview } from './rollPlan';
 
 /** What a run may do to each node once this plan is confirmed. */
 export function permissionsOf({
   nodes,
   remaining,
-  changes = [],
-}: Pick<RollPlan, 'nodes' | 'remaining' | 'changes'>): Permissions {
+  changes,
+}: Pick<Preview, 'nodes' | 'remaining' | 'changes'>): Permissions {
   const resources = Map.groupBy(changes, ({ node }) => node);
   return combinePermissions(
     ...nodes.map((node) => ({ [node.name]: ofChange(node, resources.get(node.name)) })),

@@ -129,8 +129,6 @@ function membersOf(
   // Without a plan of the whole stack, only the state shows which nodes have joined.
   const built = command === 'roll' || command === 'up' ? [] : Object.values(state.members());
   if (built.length > 0) return built;
-  const unbuilt = (pending ?? []).flatMap(({ name, action }) =>
-    action === 'add' ? (config.nodes[name]?.address ?? []) : [],
-  );
+  const unbuilt = pending.flatMap(({ name, action }) => (action === 'add' ? (config.nodes[name]?.address ?? []) : []));
   return controlPlanes.filter((address) => !unbuilt.includes(address));
 }

@@ -9,7 +9,7 @@ import { planCluster, type ClusterPlan, type NodePlan } from '../../config/plan'
 import type { StackConfig } from '../../config/schema';
 import { scratchDisksOf } from '../../config/nodes/scratchDisks';
 import { type ResourceChange, isTouched } from '../engine/pulumi/changes';
-import type { PlannedNode, RollPlan } from './rollPlan';
+import type { PlannedNode, Plan } from './rollPlan';
 import { CONFIGURATION_TYPE, VM_TYPE } from '../engine/state/state';
 import { dataDiskSlots, placeOf } from '../../config/nodes/placement';
 import { recordedCustody } from '@prox-ops/operations/dataDisk/custody';
@@ -19,13 +19,10 @@ export interface PreflightNode extends PlannedNode, Pick<NodeChange, 'release'> 
   present?: NodeTarget;
 }
 
-/** What a command is about to do. One without a preview has only its nodes. */
-export interface PreflightPlan extends Partial<RollPlan>, Pick<PreflightRequest, 'command' | 'host'> {
+/** What a command is about to do. */
+export interface PreflightPlan extends Plan, Pick<PreflightRequest, 'command' | 'host'> {
   /** In their order. */
   nodes: PreflightNode[];
-  prepare: ResourceChange[];
-  /** All nodes that differ from the stack file, also those that this run leaves out. */
-  pending?: PlannedNode[];
   /** No control plane can have the VIP. Default: no node has a VM. */
   isVipFree?: boolean;
 }
@@ -43,7 +40,11 @@ export function preflightRequest(plan: PreflightPlan, config: StackConfig): Pref
   const cluster = planCluster(config);
   const { linstor } = config;
   const { goneNodes, command = 'roll', host } = plan;
-  const settings = { ...stepSettings(config), bootNeeds: bootNeeds(config), ...(goneNodes && { goneNodes }) };
+  const settings = {
+    ...stepSettings(config),
+    bootNeeds: bootNeeds(config),
+    ...(goneNodes.length > 0 && { goneNodes }),
+  };
   return {
     command,
     ...(host !== undefined && { host }),
@@ -62,7 +63,7 @@ export function preflightRequest(plan: PreflightPlan, config: StackConfig): Pref
 /** Even a tag needs the VM, and a label the running machine. */
 const NEEDS: Record<string, ChangeRequirement[]> = { [VM_TYPE]: ['vm'], [CONFIGURATION_TYPE]: ['vm', 'machine'] };
 
-function updatesOf({ nodes, remaining = [] }: PreflightPlan): NonNullable<PreflightRequest['updates']> {
+function updatesOf({ nodes, remaining }: PreflightPlan): NonNullable<PreflightRequest['updates']> {
   return remaining.filter(isTouched).flatMap(({ node: name, type }) => {
     const needs = NEEDS[type];
     return name !== undefined && needs && !nodes.some((node) => node.name === name) ? { name, needs } : [];

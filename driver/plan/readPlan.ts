@@ -22,7 +22,7 @@ import { findingsOfPlan, isAcceptedLoss } from './drift/inTheWay';
 import type { Sides } from './drift/sides';
 import { refuseInvalid } from './dryRun';
 import { configurationsOf, type NextConfiguration } from './machines/render';
-import { plannedNode, releaseInPreview, type PlannedNode, type RollPlan } from './rollPlan';
+import { EMPTY_PLAN, plannedNode, releaseInPreview, type PlannedNode, type Plan, type Preview } from './rollPlan';
 import { goneNodes, withDeletedVms, withGoneVm } from './goneNodes';
 import { kubernetesIn, type RolloutContext, siteIn } from './rolloutContext';
 import { withAvoidableLosses } from './avoidableLosses';
@@ -40,15 +40,8 @@ import { OF_SETTINGS, effectsOf } from '@prox-ops/operations/runtime/contract/no
 /** `machines`: see `readRolloutContext`. Without it, the state counts as right. */
 type Known = RolloutContext | (StackAndState & { machines?: Comparison | undefined });
 
-export type FullPlan = RollPlan & { pending: PlannedNode[] };
-
 /** The plan of every command: what the planner makes of a preview. @throws Blocked if it has no method for a node. */
-export async function readPlan(
-  stack: Stack,
-  previewed: RollPlan,
-  known: Known,
-  options: PlanOptions,
-): Promise<FullPlan> {
+export async function readPlan(stack: Stack, previewed: Preview, known: Known, options: PlanOptions): Promise<Plan> {
   const site = 'snapshot' in known ? siteIn(known) : undefined;
   const diskless = withoutSystemDisk(known.machines?.facts);
   const gone = goneNodes(known.state, site, diskless);
@@ -63,7 +56,8 @@ export async function readPlan(
   );
   const planOf = (some: PlannedNode[]): PlannerResult<PlannedNode> =>
     planChanges(curesFirst(some, known.machines), known.config, options);
-  const previewedWith = (some: PlannedNode[]): RollPlan => ({
+  const previewedWith = (some: PlannedNode[]): Plan => ({
+    ...EMPTY_PLAN,
     ...previewed,
     goneNodes: gone,
     nodes: planOf(some).nodes,
@@ -75,7 +69,7 @@ export async function readPlan(
   // A refused node gets no change, but the plan still shows how it differs.
   const due = pending.filter(({ name }) => !refused.some(({ node }) => node === name));
   const remaining = previewed.remaining.filter(({ node }) => !due.some(({ name }) => name === node));
-  const inPlace = (previewed.changes ?? []).filter(({ node }) =>
+  const inPlace = previewed.changes.filter(({ node }) =>
     nodes.some((one) => one.name === node && effectsOf(one).vm === 'kept'),
   );
   const manualChanges = known.machines
@@ -83,15 +77,16 @@ export async function readPlan(
     : [];
   const deletions = await readDeletions(stack, known.state, { ...previewed, nodes });
   return {
+    ...EMPTY_PLAN,
     ...previewed,
     remaining: withoutLeftovers(remaining, deletions),
     nodes: withDeletedVms(nodes, deletions, known.state),
     refused,
     pending,
-    ...(options.nodes && { chosen: options.nodes }),
+    chosen: options.nodes ?? [],
     manualChanges,
     deletions,
-    ...(gone.length > 0 && { goneNodes: gone }),
+    goneNodes: gone,
   };
 }
 
@@ -122,11 +117,11 @@ function curesFirst(pending: PlannedNode[], machines: Comparison | undefined): P
 const KUBERNETES_IMAGES = { 'cluster.apiServer.image': 'kube-apiserver', 'machine.kubelet.image': 'kubelet' };
 
 /** The nodes that differ in a way that can hurt. A preview hides their settings, which are secret, so this adds them. */
-export async function pendingNodes(stack: Stack, previewed: RollPlan, known: Known): Promise<PlannedNode[]> {
+export async function pendingNodes(stack: Stack, previewed: Preview, known: Known): Promise<PlannedNode[]> {
   if (!known.state.isBuilt()) return previewed.nodes;
   const render = configurationsOf(stack, known.config, known.state);
   const settingsOf = settingsReader(stack, known, render);
-  const byNode = [...Map.groupBy(previewed.changes ?? [], ({ node = '' }) => node)];
+  const byNode = [...Map.groupBy(previewed.changes, ({ node = '' }) => node)];
   const pending = await fewAtOnce(byNode, async ([name, resources]): Promise<PlannedNode[]> => {
     const sides = known.machines?.sides.get(name);
     const undone = (known.machines?.manualChanges ?? [])

@@ -98,45 +98,68 @@ export interface MachineDifference {
   next?: string | undefined;
 }
 
-export interface RollPlan {
+/** What Pulumi would do. */
+export interface Preview {
   /** Control planes first, in a stable order. */
-  nodes: PlannedNode[];
-  /** All nodes that differ, also those that this run leaves out. Known when the methods are. */
-  pending?: PlannedNode[];
-  /** The nodes that the owner has named with --nodes. */
-  chosen?: string[];
+  readonly nodes: PlannedNode[];
   /** Templates, images and other shared resources that must exist before the first replacement. */
-  prepare: ResourceChange[];
+  readonly prepare: ResourceChange[];
   /** Changes that replace no node, and clean-up. One update applies them when no node is left to replace. */
-  remaining: ResourceChange[];
-  /** Nodes whose VM no longer exists, also those that this run leaves out. */
-  goneNodes?: string[];
-  /** Nodes that this run does not repair, and that could not take their part of the last update. */
-  downNodes?: string[];
-  /** See `heldNodes`. */
-  held?: string[];
-  /** Changes that no method can make. */
-  refused?: Finding[];
-  /** Changes that were made outside of prox-ops, and that the run does not undo. */
-  manualChanges?: Finding[];
-  /** The old and new values. Known after the preflight. */
-  differences?: MachineDifference[];
-  /** VMs whose creation a killed run has left unfinished. The rollout removes them first. */
-  removed?: string[];
-  /** Nodes whose change of settings was interrupted. The rollout reverts that first. */
-  takenBack?: string[];
-  /** Updates of kube-proxy, flannel and CoreDNS. Known only when no node is left to change. */
-  components?: string[];
-  /** What the deletion check says about the VMs that the run may delete. Known when the methods are. */
-  deletions?: Deletion[];
+  readonly remaining: ResourceChange[];
   /** Every resource of the preview, for the change policies. */
-  changes?: ResourceChange[];
+  readonly changes: ResourceChange[];
 }
 
-type Selected = Pick<RollPlan, 'nodes' | 'pending' | 'downNodes'>;
+/** What a command will do. Its `nodes` are the changes of this run, each with its method, in their order. */
+export interface Plan extends Preview {
+  /** All nodes that differ, also those that this run leaves out. */
+  readonly pending: PlannedNode[];
+  /** The nodes that the owner has named with --nodes. */
+  readonly chosen: string[];
+  /** Nodes whose VM no longer exists, also those that this run leaves out. */
+  readonly goneNodes: string[];
+  /** Nodes that this run does not repair, and that could not take their part of the last update. */
+  readonly downNodes: string[];
+  /** See `heldNodes`. */
+  readonly held: string[];
+  /** Changes that no method can make. */
+  readonly refused: Finding[];
+  /** Changes that were made outside of prox-ops, and that the run does not undo. */
+  readonly manualChanges: Finding[];
+  /** The old and new values, which the preflight adds. */
+  readonly differences: MachineDifference[];
+  /** VMs whose creation a killed run has left unfinished. The rollout removes them first. */
+  readonly removed: string[];
+  /** Nodes whose change of settings was interrupted. The rollout reverts that first. */
+  readonly takenBack: string[];
+  /** Updates of kube-proxy, flannel and CoreDNS that are due although no node is left to change. */
+  readonly components: string[];
+  /** What the deletion check says about the VMs that the run may delete. */
+  readonly deletions: Deletion[];
+}
+
+/** It does nothing. Every plan starts from it. */
+export const EMPTY_PLAN: Plan = {
+  nodes: [],
+  prepare: [],
+  remaining: [],
+  changes: [],
+  pending: [],
+  chosen: [],
+  goneNodes: [],
+  downNodes: [],
+  held: [],
+  refused: [],
+  manualChanges: [],
+  differences: [],
+  removed: [],
+  takenBack: [],
+  components: [],
+  deletions: [],
+};
 
 /** The nodes that differ from the stack file, and that the plan leaves out. */
-export function nodesLeftOut({ nodes, pending = [], downNodes = [] }: Selected): string[] {
+export function nodesLeftOut({ nodes, pending, downNodes }: Plan): string[] {
   const others = pending.map(({ name }) => name).filter((name) => !nodes.some((node) => node.name === name));
   return [...new Set([...others, ...downNodes])];
 }
@@ -145,8 +168,8 @@ export function nodesLeftOut({ nodes, pending = [], downNodes = [] }: Selected):
  * The part of `remaining` that this run applies. If it leaves out a node, the last update is for a later run. Only a child
  * cannot wait: the update of its parent deletes it (see `targetedUpdate`).
  */
-export function remainingInRun(plan: Selected & Partial<RollPlan>): ResourceChange[] {
-  const { nodes, prepare = [], remaining = [] } = plan;
+export function remainingInRun(plan: Plan): ResourceChange[] {
+  const { nodes, prepare, remaining } = plan;
   if (nodesLeftOut(plan).length === 0) return remaining;
   const targets = new Set([...nodes.flatMap(({ urns }) => urns), ...prepare.map(({ urn }) => urn)]);
   const isDeletedWithParent = (change: ResourceChange): boolean =>
@@ -166,7 +189,7 @@ export async function planRoll(
   run: RunContext = {},
   policyPacks: string[] = [],
   replace: string[] = [],
-): Promise<RollPlan> {
+): Promise<Preview> {
   const { stack } = view;
   const [state, config] = [await view.state(), await view.config()];
   refuseRenamedNodes(config, state);
@@ -194,7 +217,7 @@ export async function planRoll(
     throw error;
   }
   changes.correct((change) => againstApplied(config, state, change));
-  return { ...planFrom(changes, forced), changes: changes.all() };
+  return planFrom(changes, forced);
 }
 
 export function policyRefusal(stack: string, findings: PolicyMessage[]): CommandError {
@@ -209,7 +232,7 @@ export function policyRefusal(stack: string, findings: PolicyMessage[]): Command
   return new Blocked([heading, ...lines.map(({ message }) => `  ${message}`), next.text].join('\n'), blockers);
 }
 
-export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {
+export function planFrom(changes: ChangeSet, forced: string[] = []): Preview {
   const nodes: PlannedNode[] = [];
   const remaining: ResourceChange[] = [];
   for (const [name, resources] of changes.byNode()) {
@@ -231,7 +254,7 @@ export function planFrom(changes: ChangeSet, forced: string[] = []): RollPlan {
     isGuardAlone(change, shared);
   remaining.push(...shared.filter(isLast));
   const prepare = shared.filter((change) => !isLast(change));
-  return { nodes: nodes.sort(replacementOrder), prepare, remaining };
+  return { nodes: nodes.sort(replacementOrder), prepare, remaining, changes: changes.all() };
 }
 
 /** An unused template, or its guard, while a new template needs its id. That happens when a host gets another name. */

@@ -6,7 +6,7 @@ import { againstApplied } from '../engine/vms/manualChanges';
 import { CommandError } from '../run/exit';
 import type { PolicyName } from '../../config/shapes/policies';
 import { planChanges } from '../../config/planner/planner';
-import { planFrom, planRoll, type PlannedNode, type RollPlan } from '../plan/rollPlan';
+import { planFrom, planRoll, type PlannedNode, type Plan, type Preview } from '../plan/rollPlan';
 import { pendingNodes } from '../plan/readPlan';
 import { refuseRenamedNodes } from '../plan/renamedNodes';
 import { CHANGE_POLICIES, type ChangePolicyConfig, type PendingChanges } from './changePolicies';
@@ -36,7 +36,7 @@ export interface PolicyReport {
 }
 
 /** Chooses the method of each node. @throws CommandError if there is no plan. */
-export type RolloutPlanner = (previewed: RollPlan) => Promise<RollPlan>;
+export type RolloutPlanner = (previewed: Preview) => Promise<Plan>;
 
 /** By the name of a policy. `all` has the level of those that have none. */
 export type ChangePolicyConfigs = Partial<Record<PolicyName | 'all', ChangePolicyConfig>>;
@@ -100,32 +100,32 @@ async function rolloutOf(
   changes: ChangeSet | undefined,
   planner: RolloutPlanner,
 ): Promise<Pick<PolicyReport, 'changes' | 'rollout'> & { refusals: Refusal[] }> {
-  let previewed: RollPlan | undefined;
+  let previewed: Preview | undefined;
   try {
     previewed = await (changes ? previewedIn(view, changes) : planRoll(view));
     const plan = await planner(previewed);
-    const made = asRolledOut(previewed.changes ?? [], plan);
-    return { changes: plannedChanges(made), rollout: plan.nodes, refusals: plan.refused ?? [] };
+    const made = asRolledOut(previewed.changes, plan);
+    return { changes: plannedChanges(made), rollout: plan.nodes, refusals: plan.refused };
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     // `plan` ends with the same error, so no node changes.
-    const made = previewed ? asRolledOut(previewed.changes ?? [], { ...previewed, nodes: [] }) : [];
+    const made = previewed ? asRolledOut(previewed.changes, { ...previewed, nodes: [] }) : [];
     return { changes: plannedChanges(made), rollout: [], refusals: [{ message: error.message }] };
   }
 }
 
 /** What `planRoll` would return, without a second preview. */
-async function previewedIn(view: StackView<Stack>, changes: ChangeSet): Promise<RollPlan> {
+async function previewedIn(view: StackView<Stack>, changes: ChangeSet): Promise<Preview> {
   const { config, state } = await view.configAndState();
   refuseRenamedNodes(config, state);
   changes.correct((change) => againstApplied(config, state, change));
-  return { ...planFrom(changes), changes: changes.all() };
+  return planFrom(changes);
 }
 
 /** What the planner refuses, without a look at the cluster. */
 async function refusalsOf(view: StackView<Stack>, changes: ChangeSet): Promise<Refusal[]> {
   const { config, state } = await view.configAndState();
-  const pending = await pendingNodes(view.stack, { ...planFrom(changes), changes: changes.all() }, { config, state });
+  const pending = await pendingNodes(view.stack, planFrom(changes), { config, state });
   const { refused, impossible } = planChanges(pending, config, { approveMajor: true });
   return [...refused, ...impossible.map((message) => ({ message }))];
 }

@@ -1,7 +1,7 @@
 import type { Stack } from '@pulumi/pulumi/automation';
 import { readPolicyFile } from '../engine/policyPacks/policyConfig';
 import { OWN_PACK } from '../engine/policyPacks/policyPacks';
-import { policyRefusal, type PlannedNode, type RollPlan } from '../plan/rollPlan';
+import { policyRefusal, type PlannedNode, type Preview } from '../plan/rollPlan';
 import type { RunLog } from '../run/runLog';
 import { stackConfig } from '../stack/stackFile';
 import { type ChangePolicyConfigs, checkChanges, ROLLOUT_LEVELS } from './check';
@@ -15,13 +15,13 @@ const DEFAULTS: ChangePolicyConfigs = { ...ROLLOUT_LEVELS, 'no-downgrade': { enf
  */
 export async function enforceChangePolicies(
   { stack, log, policyPacks = [] }: { stack: Stack; log: Pick<RunLog, 'emit'>; policyPacks?: string[] },
-  plan: RollPlan,
+  plan: Preview,
   nodes: PlannedNode[] = plan.nodes,
 ): Promise<void> {
   if (!policyPacks.includes(OWN_PACK)) return;
   const configs = { ...DEFAULTS, ...(await readPolicyFile(stack, policyPacks))?.builtIn };
   const { nodes: known } = await stackConfig(stack);
-  const { findings } = checkChanges({ changes: plan.changes ?? [], open: [], oneByOne: true }, configs);
+  const { findings } = checkChanges({ changes: plan.changes, open: [], oneByOne: true }, configs);
   const due = findings.filter(({ policy, node: name }) => {
     const node = nodes.find((one) => one.name === name);
     if (!node) return !plan.nodes.some((one) => one.name === name);

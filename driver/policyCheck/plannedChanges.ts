@@ -1,6 +1,6 @@
 import { isTouched, type ResourceChange } from '../engine/pulumi/changes';
 import { VM_TYPE } from '../engine/state/state';
-import type { PlannedNode, RollPlan } from '../plan/rollPlan';
+import type { PlannedNode, Preview } from '../plan/rollPlan';
 import type { PolicyCheck } from '../run/results';
 import { effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 
@@ -34,7 +34,7 @@ function actionOf({ ops }: ResourceChange): PlannedChange['action'] {
  */
 export function asRolledOut(
   changes: ResourceChange[],
-  plan: Pick<RollPlan, 'nodes' | 'prepare' | 'remaining'>,
+  plan: Pick<Preview, 'nodes' | 'prepare' | 'remaining'>,
 ): ResourceChange[] {
   const others = new Set([...plan.prepare, ...plan.remaining].map(({ urn }) => urn));
   const made = changes.flatMap((change) => {

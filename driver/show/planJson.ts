@@ -1,16 +1,16 @@
 import { pick } from 'es-toolkit/object/pick';
 import { published } from '@prox-ops/operations/runtime/findings/published';
-import type { RollPlan } from '../plan/rollPlan';
+import type { Plan } from '../plan/rollPlan';
 import type { PreflightReport } from '../plan/preflightReport';
 import { vmEffects } from '../plan/vmEffects';
-import type { Plan } from '../run/results';
+import type { Plan as PublicPlan } from '../run/results';
 import { whyOf } from './reasons';
 import { usersLossesJson } from './usersResources';
 
 /** Version of the output of `prox-ops plan --json` (docs/commands.md). Increase it when the meaning of a field changes. */
 const JSON_VERSION = 1;
 
-export function planJson(stack: string, plan: RollPlan, report: PreflightReport): object {
+export function planJson(stack: string, plan: Plan, report: PreflightReport): object {
   const brief = ({ urn, ops }: { urn: string; ops: string[] }) => ({ urn, ops });
   const nodes = plan.nodes.map((node, index) => ({
     order: index + 1,
@@ -29,9 +29,9 @@ export function planJson(stack: string, plan: RollPlan, report: PreflightReport)
     prepare: plan.prepare.map(brief),
     inPlace: plan.remaining.map(brief),
     ownResources: usersLossesJson(plan),
-    ...(plan.held?.length && { held: plan.held }),
-    ...(plan.takenBack?.length && { takenBack: plan.takenBack }),
-    ...(plan.components?.length && { components: plan.components }),
+    ...(plan.held.length > 0 && { held: plan.held }),
+    ...(plan.takenBack.length > 0 && { takenBack: plan.takenBack }),
+    ...(plan.components.length > 0 && { components: plan.components }),
     effects: vmEffects(plan.remaining),
     differences: report.differences,
     blockers: report.blockers.map(published),
@@ -44,5 +44,5 @@ export function planJson(stack: string, plan: RollPlan, report: PreflightReport)
         ...how,
       })),
     }),
-  } satisfies Plan;
+  } satisfies PublicPlan;
 }

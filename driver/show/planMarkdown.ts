@@ -2,7 +2,7 @@ import { sum } from 'es-toolkit/math/sum';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { heldLines } from '../plan/heldNodes';
-import { remainingInRun, type PlannedNode, type RollPlan } from '../plan/rollPlan';
+import { remainingInRun, type PlannedNode, type Plan } from '../plan/rollPlan';
 import type { PreflightReport } from '../plan/preflightReport';
 import { duration, fromTo } from '../run/format';
 import { differencesMarkdown } from './differences';
@@ -24,7 +24,7 @@ import {
 } from './planView';
 
 /** Formats the plan for a pull request comment and a step summary. Blockers come first. */
-export function planMarkdown(stack: string, plan: RollPlan, report: PreflightReport): string {
+export function planMarkdown(stack: string, plan: Plan, report: PreflightReport): string {
   const { blockers, warnings } = report;
   const parts = [
     `### Plan: ${markdownText(stack)}\n\n${headline(plan, report)}\n`,
@@ -40,7 +40,7 @@ export function planMarkdown(stack: string, plan: RollPlan, report: PreflightRep
     ...batchTable(report),
     ...otherChangesList(plan),
     ...differencesMarkdown(report.differences),
-    ...(plan.components ?? []).map((component) => `Update ${markdownText(component)}.\n`),
+    ...plan.components.map((component) => `Update ${markdownText(component)}.\n`),
     ...(warnings.length > 0
       ? [
           `<details><summary>${counted(byCause(warnings).length, 'warning')}</summary>\n\n${findingsTable(warnings)}\n</details>\n`,
@@ -50,8 +50,8 @@ export function planMarkdown(stack: string, plan: RollPlan, report: PreflightRep
   return shortened(parts.join('\n'), '`npx prox-ops plan`');
 }
 
-function headline(plan: RollPlan, report: PreflightReport): string {
-  const { nodes: planned, prepare, remaining, components = [], manualChanges = [], held = [] } = plan;
+function headline(plan: Plan, report: PreflightReport): string {
+  const { nodes: planned, prepare, remaining, components, manualChanges, held } = plan;
   const { blockers, expected } = report;
   if (planned.length + prepare.length + remaining.length + components.length + blockers.length === 0)
     return `${manualChanges.length + held.length > 0 ? '⚠️' : '✅'} ${nothingText(plan)}`;
@@ -85,7 +85,7 @@ function batchTable({ parallelPlan }: PreflightReport): string[] {
   return [markdownTable(['', 'At the same time', 'Why alone'], rows)];
 }
 
-function otherChangesList(plan: RollPlan): string[] {
+function otherChangesList(plan: Plan): string[] {
   const lines = [...otherChanges(plan).filter(Boolean), ...effectLines(plan)].map((line) => `- ${markdownText(line)}`);
   return lines.length === 0 ? [] : [`${lines.join('\n')}\n`];
 }

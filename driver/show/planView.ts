@@ -1,7 +1,7 @@
 import type { NodeStorage } from '@prox-ops/operations/preflight/rules/storage/nodeStorage';
 import { counted, named } from '@prox-ops/operations/runtime/words';
 import { wrapped } from '../../tools/print';
-import { remainingInRun, nodesLeftOut, type PlannedNode, type RollPlan } from '../plan/rollPlan';
+import { remainingInRun, nodesLeftOut, type PlannedNode, type Plan } from '../plan/rollPlan';
 import type { ParallelPlan, PreflightReport } from '../plan/preflightReport';
 import { heldLines } from '../plan/heldNodes';
 import { isUnanswered } from '../plan/unanswered';
@@ -18,15 +18,11 @@ import { blockerLines, warningLines } from './findings';
 import { changesSettings, effectsOf, deletesVm } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** Formats the plan for the terminal. Without a preflight report, it has no expected times, blockers and warnings. */
-export function planText(
-  plan: RollPlan,
-  report?: PreflightReport,
-  parallel = report?.parallelPlan?.parallel ?? 1,
-): string {
-  const { nodes, prepare, remaining, removed = [], components = [], takenBack: toRevert = [] } = plan;
+export function planText(plan: Plan, report?: PreflightReport, parallel = report?.parallelPlan?.parallel ?? 1): string {
+  const { nodes, prepare, remaining, removed, components, takenBack: toRevert } = plan;
   // What could not be read may differ.
   const isUnknown = report?.blockers.some(({ code }) => code === 'unreachable') === true && remaining.length === 0;
-  if (report && (plan.refused?.length || isUnknown) && nodes.length === 0)
+  if (report && (plan.refused.length > 0 || isUnknown) && nodes.length === 0)
     return verdictLines(report, true).join('\n').trimStart();
   const nothing = [nodes, prepare, remaining, removed, components, toRevert].every(({ length }) => length === 0);
   const lines = nothing ? [nothingText(plan)] : changeLines(plan, report, parallel);
@@ -39,12 +35,12 @@ export function planText(
 }
 
 /** What changes on the running nodes, with old and new values. For a run that asks no question. */
-export function valuesText({ nodes, differences }: RollPlan): string {
+export function valuesText({ nodes, differences }: Plan): string {
   const running = nodes.filter(({ action }) => action !== 'add');
   return [...reasonLines(running), ...differenceLines(differences)].join('\n');
 }
 
-export function nothingText({ manualChanges = [], held = [] }: RollPlan): string {
+export function nothingText({ manualChanges, held }: Plan): string {
   const changed = manualChanges.filter((one) => !isUnanswered(one));
   const nodes = [...new Set((changed.length > 0 ? changed : manualChanges).flatMap(({ node }) => node ?? []))];
   if (nodes.length === 0)
@@ -53,11 +49,11 @@ export function nothingText({ manualChanges = [], held = [] }: RollPlan): string
   return `A rollout would change nothing, but ${named(nodes)} ${changed.length > 0 ? differs : 'could not be compared with'} the stack file.`;
 }
 
-function changeLines(plan: RollPlan, report: PreflightReport | undefined, parallel: number): string[] {
+function changeLines(plan: Plan, report: PreflightReport | undefined, parallel: number): string[] {
   const lines: string[] = [];
   const [before, after] = otherChanges(plan);
-  for (const vm of plan.removed ?? []) lines.push(`Remove ${vm}: a killed run left it half created.`);
-  for (const name of plan.takenBack ?? [])
+  for (const vm of plan.removed) lines.push(`Remove ${vm}: a killed run left it half created.`);
+  for (const name of plan.takenBack)
     lines.push(`${name} gets its previous settings back first, because their change was interrupted.`);
   if (before && !after && plan.nodes.length === 0 && lines.length === 0) lines.push('No node changes.');
   if (before) lines.push(before);
@@ -74,11 +70,11 @@ function changeLines(plan: RollPlan, report: PreflightReport | undefined, parall
   if (after) lines.push(after);
   lines.push(...effectLines(plan).map((line) => `  ${line}`));
   lines.push(...usersLossLines(usersLosses(remainingInRun(plan))));
-  for (const component of plan.components ?? []) lines.push(`Update ${component}.`);
+  for (const component of plan.components) lines.push(`Update ${component}.`);
   return lines.length > 0 ? lines : [ONLY_RECORDS];
 }
 
-export function effectLines(plan: RollPlan): string[] {
+export function effectLines(plan: Plan): string[] {
   return vmEffects(remainingInRun(plan)).map(({ vm, effect, why }) => `${vm} ${effect}: ${why.join(', ')}`);
 }
 
@@ -90,7 +86,7 @@ export function namesOf(nodes: { name: string }[]): string[] {
 const ONLY_RECORDS = 'Nothing changes in the cluster: prox-ops only updates its own records.';
 
 /** What is prepared for the nodes, and what changes after them. Empty if it exists only in the state. */
-export function otherChanges(plan: RollPlan): [before: string, after: string] {
+export function otherChanges(plan: Plan): [before: string, after: string] {
   const { nodes, prepare, remaining } = plan;
   const [first, last, left] = [resourcesText(prepare), remainingText(remaining), nodesLeftOut(plan)];
   const after = nodes.length > 0 ? 'After the last node, the' : 'The';
@@ -103,7 +99,7 @@ export function otherChanges(plan: RollPlan): [before: string, after: string] {
 }
 
 /** `changes 1 kubeconfig, and deletes 2 VM templates` */
-function remainingText(remaining: RollPlan['remaining']): string {
+function remainingText(remaining: Plan['remaining']): string {
   const byVerb = Map.groupBy(remaining, ({ ops, retained }) =>
     ops.includes('delete') && !retained ? 'deletes' : 'changes',
   );

@@ -1,10 +1,10 @@
 import { named } from '@prox-ops/operations/runtime/words';
 import { usersLosses, usersResourceText, type UsersLoss } from '../engine/state/usersResources';
-import { remainingInRun, type RollPlan } from '../plan/rollPlan';
-import type { Plan } from '../run/results';
+import { remainingInRun, type Plan } from '../plan/rollPlan';
+import type { Plan as PublicPlan } from '../run/results';
 import { splitUrn } from '../run/urn';
 
-export function usersLossesJson(plan: RollPlan): Plan['ownResources'] {
+export function usersLossesJson(plan: Plan): PublicPlan['ownResources'] {
   return usersLosses(remainingInRun(plan)).map(({ urn, action }) => {
     const { type, name } = splitUrn(urn);
     return { urn, type, name, action };

@@ -27,7 +27,7 @@ describe('a folder that lacks a machine setting of another folder', () => {
       const context = await readRolloutContext(viewOf(stack));
       return preflightReport(
         stack,
-        await readPlan(stack, { nodes: [], prepare: [], remaining: [] }, context, {}),
+        await readPlan(stack, { nodes: [], prepare: [], remaining: [], changes: [] }, context, {}),
         context,
       );
     });

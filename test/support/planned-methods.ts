@@ -18,7 +18,7 @@ import {
 } from '../../driver/engine/state/state';
 import { configurationsOf } from '../../driver/plan/machines/render';
 import { pendingNodes } from '../../driver/plan/readPlan';
-import { planFrom, type RollPlan } from '../../driver/plan/rollPlan';
+import { planFrom, type Plan } from '../../driver/plan/rollPlan';
 import { renderMachine } from '../../driver/stack/renderMachine';
 import { differingPaths, keeping, touches } from '../simulation/engine/vmDiff';
 
@@ -77,7 +77,7 @@ function resourcesOf(config: StackConfig, built = config): Resource[] {
   return [shared(BOOTSTRAP_TYPE, 'bootstrap'), ...schematics, ...ofNodes];
 }
 
-export type ModelledPlan = Pick<RollPlan, 'nodes' | 'prepare' | 'remaining'> & {
+export type ModelledPlan = Pick<Plan, 'nodes' | 'prepare' | 'remaining'> & {
   /** What blocks the whole run. */
   refusals: string[];
 };

@@ -10,7 +10,7 @@ import { CommandError, ExitCode } from '../../run/exit';
 import { leaseIn } from '../../rollout/common/lease';
 import { interruptedSettings } from '../../rollout/methods/nodesInProgress';
 import { refuseWrongNodes } from '../../rollout/commands/rollPass';
-import { type MachineDifference, type RollPlan } from '../../plan/rollPlan';
+import { type MachineDifference, type Plan } from '../../plan/rollPlan';
 import { planJson } from '../../show/planJson';
 import { planMarkdown } from '../../show/planMarkdown';
 import { planText } from '../../show/planView';
@@ -18,7 +18,6 @@ import { preflightReport, type PreflightReport } from '../../plan/preflightRepor
 import { planAsRoll, previewAsRoll } from '../../rollout/commands/previewAsRoll';
 import { openStack } from '../../engine/project/project';
 import { previewRollbacks } from '../../features/backup/rollbacks';
-import type { FullPlan } from '../../plan/readPlan';
 import type { EarlyBlockersListener, Request } from '../../rollout/common/request';
 import { showingEarlyBlockers, requestFrom, type PlanFlags } from './planOptions';
 import { type ExitCodeFlag, exitCodeOfPlan } from '../pending';
@@ -32,7 +31,7 @@ export interface PlanCommandOptions extends CommonOptions, PlanFlags, ExitCodeFl
   out?: string[];
 }
 
-const FORMATS: Record<string, (stack: string, plan: RollPlan, report: PreflightReport) => string> = {
+const FORMATS: Record<string, (stack: string, plan: Plan, report: PreflightReport) => string> = {
   '.json': (stack, plan, report) => `${JSON.stringify(planJson(stack, plan, report), null, 2)}\n`,
   '.md': planMarkdown,
   '.txt': (_, plan, report) => `${planText(plan, report)}\n`,
@@ -67,21 +66,21 @@ export async function readWholePlan(
   stack: Stack,
   request: Request,
   onEarlyBlockers?: EarlyBlockersListener,
-): Promise<{ plan: FullPlan; report: PreflightReport; cluster: RolloutContext }> {
+): Promise<{ plan: Plan; report: PreflightReport; cluster: RolloutContext }> {
   const view = new StackView(stack);
   await refuseWrongNodes(view, request);
   const { previewed, cluster } = await previewAsRoll(view, request, { onEarlyBlockers });
-  const plan = await planAsRoll(stack, previewed, cluster, request);
-  refuseCurrent(plan, request.nodes);
-  plan.components = await plannedComponents(stack, { ...plan, nodes: plan.pending }, cluster);
-  plan.takenBack = interruptedSettings({ stack }, leaseIn(cluster));
+  const planned = await planAsRoll(stack, previewed, cluster, request);
+  refuseCurrent(planned, request.nodes);
+  const components = await plannedComponents(stack, { ...planned, nodes: planned.pending }, cluster);
+  const plan = { ...planned, components, takenBack: interruptedSettings({ stack }, leaseIn(cluster)) };
   const report = await preflightReport(stack, plan, cluster);
   const { parallel } = request;
   if (parallel > 1) report.parallelPlan = { parallel, batches: planBatches(plan.nodes, cluster, request) };
   return { plan, report, cluster };
 }
 
-function refuseCurrent({ pending, held }: FullPlan, names: string[] = []): void {
+function refuseCurrent({ pending, held }: Plan, names: string[] = []): void {
   const others = pending.map(({ name }) => name);
   const current = names.filter((name) => !others.includes(name));
   if (current.length === 0) return;

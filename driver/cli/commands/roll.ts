@@ -6,7 +6,7 @@ import { isTemporaryRun, withMemory } from '../../features/backup/runMemory';
 import { packsFor, type PolicyOptions } from '../../engine/policyPacks/policyPacks';
 import { Blocked, type ExitCode } from '../../run/exit';
 import { stackConfig, readStackFile } from '../../stack/stackFile';
-import { type RollPlan, remainingInRun } from '../../plan/rollPlan';
+import { type Plan, remainingInRun } from '../../plan/rollPlan';
 import type { FailedRelease } from '../../plan/failedReleases';
 import { noteFullUpdate } from '../../rollout/common/lastUpdate';
 import { watchPause } from '../../rollout/guards/pause';
@@ -25,7 +25,7 @@ import type { Caller, NodeQuestion } from '../../rollout/common/request';
 import type { PreflightReport } from '../../plan/preflightReport';
 import { callingScript } from '../../run/script';
 import { secrets } from '../../run/secretFilter';
-import type { ConfirmablePlan, NextNode, Plan } from '../../run/results';
+import type { ConfirmablePlan, NextNode, Plan as PublicPlan } from '../../run/results';
 import { planJson } from '../../show/planJson';
 import { usersLosses } from '../../engine/state/usersResources';
 import { usersLossActions } from '../../show/usersResources';
@@ -120,7 +120,7 @@ async function rollNow({ project, given, previewed, unattended }: RollCall): Pro
 /** Shows the plan and asks for confirmation. With --yes it does neither. A script is always asked, also if it is unattended. */
 async function confirm(
   stack: string,
-  plan: RollPlan,
+  plan: Plan,
   report: PreflightReport,
   { yes = false, parallel = 1 }: RollCommandOptions,
 ): Promise<boolean> {
@@ -128,7 +128,7 @@ async function confirm(
   if (script) {
     const text = planText(plan, report, parallel);
     const shown: ConfirmablePlan = {
-      ...(planJson(stack, plan, report) as Plan),
+      ...(planJson(stack, plan, report) as PublicPlan),
       text: withoutControlCharacters(text),
       question,
     };
@@ -149,8 +149,8 @@ function questionOfScript(callback: 'beforeNode' | 'afterNode', signal: AbortSig
 const MOST_NAMES = 3;
 
 /** What `roll` asks before its first change. @param parallel how many workers may be replaced at once. */
-export function rollPrompt(plan: Pick<RollPlan, 'nodes'> & Partial<RollPlan>, parallel = 1): string {
-  const { nodes, removed = [], takenBack = [] } = plan;
+export function rollPrompt(plan: Plan, parallel = 1): string {
+  const { nodes, removed, takenBack } = plan;
   if (takenBack.length > 0) return `Give ${named(takenBack)} the previous settings back?`;
   const ofUser = usersLossActions(usersLosses(remainingInRun(plan)))
     .map((action) => `, and ${action}`)

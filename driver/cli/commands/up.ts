@@ -29,7 +29,7 @@ import { NOTHING_SEEN, type SeenInUpdate, updateAll } from '../updateAll';
 import { updateComponents } from '../../rollout/cluster/talosManifests';
 import { isUnapplied } from '../../plan/drift/manualChange';
 import { unappliedText, whyNotDone } from '../../rollout/guards/inEffect';
-import type { RollPlan } from '../../plan/rollPlan';
+import type { Plan } from '../../plan/rollPlan';
 import type { RunSession } from '../../run/session';
 import type { StackState } from '../../engine/state/state';
 import { readSituation, type SituationFinding, situationText } from '../situation/read';
@@ -230,7 +230,7 @@ async function reportResult(
     log.notice(notice === ENTRIES_NOT_INSTALLED ? 'prox-ops:bootstrap' : 'add-ons', notice);
   if (installsGitOps && config.gitops) log.notice('applications', NEXT_APPLICATIONS[config.gitops.tool]);
   const hasChanged = seen.hasChanged || changes.length > 0;
-  const manual = (plan.manualChanges ?? []).filter((one) => !isUnapplied(one));
+  const manual = plan.manualChanges.filter((one) => !isUnapplied(one));
   const differing = [...new Set(manual.flatMap(({ node }) => node ?? []))];
   return upText(config.cluster.name, { isNew, hasChanged, differing }, situation);
 }
@@ -276,7 +276,7 @@ const nextWithOwnCni = (): string =>
   `No node is Ready until a CNI runs. If prox-ops:bootstrap has installed yours, wait for it: ${proxOps('health --wait')}`;
 
 /** `init` keeps the program of an existing Pulumi project. */
-function requireCluster({ changes = [] }: RollPlan): void {
+function requireCluster({ changes }: Plan): void {
   if (changes.some(({ urn }) => urn.includes('prox-ops:cluster:Cluster'))) return;
   throw new Blocked(
     `The Pulumi program creates no cluster. Add \`new Cluster()\` to it, as ${packagePath('docs/library.md')} shows.`,

@@ -73,7 +73,7 @@ async function clearForBootstrap(run: Run, { cluster }: StackConfig, { plan }: P
     log.notice(name, 'Its half-built VM will be deleted, because the stack file no longer has this node.');
   const { targets, loosened } = targetedUpdate((await readState(stack)).wholeStack(), {
     targets: removed.flatMap(({ urns }) => urns),
-    deleted: (plan.changes ?? []).filter(isOnlyDeleted).map(({ urn }) => urn),
+    deleted: plan.changes.filter(isOnlyDeleted).map(({ urn }) => urn),
     mayLackOthers: false,
   });
   if (loosened.size > 0) await loosenDependencies(stack, loosened, { report: log.reconciled });

@@ -18,7 +18,7 @@ import type { StackState } from '../../engine/state/state';
 export async function promptAboutLosses(
   stack: Stack,
   config: StackConfig,
-  { plan: { deletions = [] }, state, first }: PlannedBuild,
+  { plan: { deletions }, state, first }: PlannedBuild,
 ): Promise<string | undefined> {
   const doubtful = deletions.filter((one) => doubtText(one) !== '');
   const members = first?.losesEtcd ?? [];

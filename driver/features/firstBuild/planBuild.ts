@@ -3,7 +3,7 @@ import type { StackConfig } from '../../../config/schema';
 import { connectKubernetes } from '../../engine/access/access';
 import { NODE_READY_TYPE, type StackState, VM_TYPE } from '../../engine/state/state';
 import { readRolloutContext } from '../../plan/rolloutContext';
-import { type PlannedNode, planRoll, type RollPlan } from '../../plan/rollPlan';
+import { EMPTY_PLAN, type PlannedNode, planRoll, type Plan } from '../../plan/rollPlan';
 import { planUp, withoutBegun } from '../../rollout/commands/withoutDrain';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { Session } from '../../rollout/common/run';
@@ -17,7 +17,7 @@ import { StackView } from '../../engine/view';
 import { bySeverity } from '../../run/publishedFindings';
 
 export interface PlannedBuild {
-  plan: RollPlan;
+  plan: Plan;
   /** From which it was made. */
   state: StackState;
   /** The changes of settings among it. */
@@ -41,7 +41,7 @@ export async function planBuild(
   const corrected = await correctedWorkers(session, config, state, plan);
   if (corrected.length === 0) return { plan, state, changes };
   const renewed = await withNewVms(session, plan, corrected, state);
-  refuse(bySeverity(deletionFindings(renewed.deletions ?? [], interruptedVms)).blockers);
+  refuse(bySeverity(deletionFindings(renewed.deletions, interruptedVms)).blockers);
   return { plan: renewed, state, changes };
 }
 
@@ -60,7 +60,7 @@ async function planFirst(
   const isVipFree = found.machines.every(
     ({ etcd, isConfigured }) => etcd === 'no' || (etcd === 'unknown' && !isConfigured),
   );
-  const plan = await withNewVms(session, previewed, first.renewed, state);
+  const plan = await withNewVms(session, { ...EMPTY_PLAN, ...previewed }, first.renewed, state);
   await requirePreflight(
     session,
     { ...withoutBegun(plan), command: 'up', isVipFree },
@@ -74,7 +74,7 @@ async function correctedWorkers(
   { stack }: Session,
   config: StackConfig,
   state: StackState,
-  plan: RollPlan,
+  plan: Plan,
 ): Promise<string[]> {
   const names = plan.nodes
     .filter(({ name, action, role }) => action === 'add' && role === 'worker' && plannedFor(name, plan) === 'configure')
@@ -86,7 +86,7 @@ async function correctedWorkers(
   return names.filter((_, index) => answers[index]);
 }
 
-async function withNewVms({ stack }: Session, plan: RollPlan, names: string[], state: StackState): Promise<RollPlan> {
+async function withNewVms({ stack }: Session, plan: Plan, names: string[], state: StackState): Promise<Plan> {
   const nodes = plan.nodes.map((node): PlannedNode => {
     const vm = names.includes(node.name) ? state.ofNode(node.name).find(({ type }) => type === VM_TYPE) : undefined;
     return vm ? { ...node, forced: vm.urn, losesVm: true } : node;

@@ -12,7 +12,7 @@ import { plain } from '../../engine/state/deployment';
 import { vmAddress } from '../../engine/vms/doomed';
 import { BOOTSTRAP_TYPE, CONFIGURATION_TYPE, RELEASE_TYPE, type StackState, VM_TYPE } from '../../engine/state/state';
 import { recordedNodes } from '../../plan/renamedNodes';
-import type { RollPlan } from '../../plan/rollPlan';
+import type { Preview } from '../../plan/rollPlan';
 import type { BegunMachine, HalfBuilt } from './halfBuilt';
 import { type FirstBuildClients, firstBuildClients } from './machines';
 import { isClusterInUse } from '@prox-ops/operations/vm/inCluster';
@@ -23,7 +23,7 @@ export async function surveyBuild(
   stack: Stack,
   config: StackConfig,
   state: StackState,
-  plan: RollPlan,
+  plan: Preview,
 ): Promise<HalfBuilt> {
   const recorded = state.resources().find(({ type }) => type === BOOTSTRAP_TYPE)?.inputs.node;
   const bootstrap =
@@ -78,7 +78,7 @@ export function isConfigured(node: string, state: StackState): boolean {
   return state.ofNode(node).some(({ type, urn }) => type === CONFIGURATION_TYPE && state.exists(urn));
 }
 
-export function plannedFor(name: string, { nodes, changes = [] }: RollPlan): 'configure' | 'delete' | undefined {
+export function plannedFor(name: string, { nodes, changes }: Preview): 'configure' | 'delete' | undefined {
   if (nodes.some((node) => node.name === name && (node.losesVm || node.action === 'remove'))) return 'delete';
   const configuration = changes.find(({ node, type }) => node === name && type === CONFIGURATION_TYPE);
   return configuration?.paths?.includes('machineConfigurationInput') ? 'configure' : undefined;

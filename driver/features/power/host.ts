@@ -33,6 +33,7 @@ import { proxmoxOf } from '../../engine/access/clients';
 import { StackView } from '../../engine/view';
 import { bySeverity } from '../../run/publishedFindings';
 import { isActive } from '../../engine/access/ports';
+import { EMPTY_PLAN } from '../../plan/rollPlan';
 
 export interface HostPlan {
   /** The nodes whose VMs are on the host, in the order in which they leave. */
@@ -55,7 +56,7 @@ export async function readHostPlan(stack: Stack, host: string): Promise<HostPlan
   // A drain that was interrupted causes problems itself. Its steps check everything again.
   if (nodes.length > 0 && leaseIn(context)?.host === host) return { nodes, findings: [] };
   const changes = nodes.map((node) => absenceOf({ ...node, host }, 'restart', state.releaseOf(node.name)?.talos ?? ''));
-  const report = await preflightReport(stack, { command: 'host drain', host, nodes: changes, prepare: [] }, context);
+  const report = await preflightReport(stack, { ...EMPTY_PLAN, command: 'host drain', host, nodes: changes }, context);
   return { nodes, findings: [...report.blockers, ...report.warnings] };
 }
 

@@ -9,7 +9,7 @@ import type { ResourceChange } from '../../engine/pulumi/changes';
 import { splitUrn } from '../../run/urn';
 import { update } from '../../engine/pulumi/engine';
 import { Blocked, CommandError } from '../../run/exit';
-import { planRoll, type RollPlan } from '../../plan/rollPlan';
+import { planRoll, type Preview } from '../../plan/rollPlan';
 import { recordNewToken, restoreCredentials, rotateCredentials } from '../../engine/repairs/repairs';
 import { decryptedOutputs, forgetOutputs, setSecret } from '../../engine/access/stackSecrets';
 import type { RunSession } from '../../run/session';
@@ -152,7 +152,7 @@ function assertOnlyCredentials(before: Deployment, after: Deployment): void {
     );
 }
 
-function notInPlace({ nodes, prepare, remaining }: RollPlan): string[] {
+function notInPlace({ nodes, prepare, remaining }: Preview): string[] {
   const more = [...prepare, ...remaining].filter(({ ops }) => ops.some((op) => op !== 'update' && op !== 'same'));
   return [...nodes.map(({ name }) => `the node ${name}`), ...more.map(named)];
 }

@@ -20,7 +20,7 @@ import { CONFIGURATION_TYPE, SCHEMATIC_TYPE } from '../../engine/state/state';
 import { doing } from '../../run/activity';
 import { secrets } from '../../run/secretFilter';
 import { isEncrypted } from '../../stack/talosCheck';
-import type { MachineDifference, PlannedNode, RollPlan } from '../rollPlan';
+import type { MachineDifference, PlannedNode, Plan } from '../rollPlan';
 import { kubernetesIn, type RolloutContext } from '../rolloutContext';
 import {
   appliedConfiguration,
@@ -46,9 +46,6 @@ interface MachineReport {
   findings: Finding[];
 }
 
-export type ComparedPlan = Pick<RollPlan, 'nodes' | 'prepare'> &
-  Partial<Pick<RollPlan, 'remaining' | 'refused' | 'manualChanges'>>;
-
 interface ReportSources extends ComparisonSources, NicSources {
   talos: NicSources['talos'] & Pick<TalosCli, 'readFile'>;
   nextConfiguration: (node: NodePlan) => Promise<string>;
@@ -66,22 +63,18 @@ const RENEWALS: Partial<Record<PlannedNode['action'], Renewal>> = {
 };
 
 /** How the machines of a plan change, and what they would lose. */
-export function machineReport(
-  stack: ReadableStack,
-  plan: ComparedPlan,
-  context: RolloutContext,
-): Promise<MachineReport> {
+export function machineReport(stack: ReadableStack, plan: Plan, context: RolloutContext): Promise<MachineReport> {
   return doing('Comparing the machines with the stack file', async () => {
     const { differences, findings } = await compareAll(stack, plan, context);
     // A manual change that the rollout would lose is reported once, as that loss.
-    const staying = (plan.manualChanges ?? []).filter(
+    const staying = plan.manualChanges.filter(
       (drift) => !findings.some((lost) => lost.node === drift.node && concerns(lost, drift)),
     );
     return { differences, findings: [...findings, ...staying] };
   });
 }
 
-async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: RolloutContext): Promise<MachineReport> {
+async function compareAll(stack: ReadableStack, plan: Plan, context: RolloutContext): Promise<MachineReport> {
   const { config, token } = context;
   const live = kubernetesIn(context);
   const report: MachineReport = { differences: [], findings: [] };
@@ -94,7 +87,7 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
     const node = planned.name;
     const entries = plan.nodes.filter(({ name }) => name === node);
     const { action } = entries.find((one) => !changesSettings(one)) ?? entries[0] ?? {};
-    const isConfigured = plan.remaining?.some((one) => one.node === node && one.type === CONFIGURATION_TYPE);
+    const isConfigured = plan.remaining.some((one) => one.node === node && one.type === CONFIGURATION_TYPE);
     // Kubernetes notices only after a minute that a VM is off.
     const isOff = context.causes?.some(({ cause }) => cause.node === node && cause.layer === 'power') === true;
     const isReady = !isOff && nodes.some((one) => one.metadata.name === node && holds(one, 'Ready'));
@@ -116,7 +109,7 @@ async function compareAll(stack: ReadableStack, plan: ComparedPlan, context: Rol
       if (!compared.vm.some(({ setting }) => setting === size.setting))
         report.differences.push({ node, of: 'vm', ...size });
     const waysOfDrift = (setting: string): Ways | undefined =>
-      plan.manualChanges?.find((drift) => drift.node === node && concerns(drift, aboutSetting(setting)))?.ways;
+      plan.manualChanges.find((drift) => drift.node === node && concerns(drift, aboutSetting(setting)))?.ways;
     for (const of of ['vm', 'image', 'configuration'] as const) {
       report.differences.push(...compared[of].map(({ setting, live, next }) => ({ node, of, setting, live, next })));
       const topic = of === 'vm' ? 'proxmox' : 'node';
@@ -187,7 +180,7 @@ function unread(node: string, found: string): Finding {
 
 async function sourcesOf(
   stack: ReadableStack,
-  { prepare }: ComparedPlan,
+  { prepare }: Plan,
   { config, state, causes }: RolloutContext,
 ): Promise<ReportSources> {
   const talos = talosIn(stack, state);

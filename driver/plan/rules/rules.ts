@@ -75,7 +75,7 @@ const restartsMachine = (change: NodeChange): boolean => ['reboot', 'power cycle
 export const RULES: DriverRule[] = [
   // The other commands name the holder of the lock when they take it.
   { concerns: 'every run', commands: ['roll'], passedBy: [], find: ({ locks }) => locks },
-  { concerns: 'every run', passedBy: [], find: ({ plan }) => plan.refused ?? [] },
+  { concerns: 'every run', passedBy: [], find: ({ plan }) => plan.refused },
   {
     concerns: 'every run',
     commands: WHOLE_STACK,
@@ -85,7 +85,7 @@ export const RULES: DriverRule[] = [
   {
     concerns: 'every run',
     passedBy: [],
-    find: ({ plan, interruptedVms }) => deletionFindings(plan.deletions ?? [], interruptedVms),
+    find: ({ plan, interruptedVms }) => deletionFindings(plan.deletions, interruptedVms),
   },
   { concerns: 'every run', passedBy: [], findsLosses: true, find: ({ compared }) => compared },
   {
@@ -216,7 +216,7 @@ export const RULES: DriverRule[] = [
     concerns: 'every run',
     commands: WHOLE_STACK,
     passedBy: [],
-    find: ({ plan: { changes = [], remaining = [] }, nodes, site }) => {
+    find: ({ plan: { changes, remaining }, nodes, site }) => {
       const applied = changes.filter(({ node }) =>
         nodes.some(({ name, action }) => name === node && action === 'apply'),
       );

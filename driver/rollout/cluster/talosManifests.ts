@@ -4,7 +4,7 @@ import { objectsOf, updateComponent } from '@prox-ops/operations/manifests/updat
 import { ended, withNext } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { clusterAccess } from '../../engine/access/access';
-import type { RollPlan } from '../../plan/rollPlan';
+import type { Plan } from '../../plan/rollPlan';
 import { kubernetesIn, type RolloutContext } from '../../plan/rolloutContext';
 import { waitingFor } from '../../run/activity';
 import { messageOf } from '../../run/exit';
@@ -37,7 +37,7 @@ export async function hasOutdatedComponents(stack: Stack): Promise<boolean> {
 }
 
 /** Updates of kube-proxy, flannel and CoreDNS that are due although no node changes. Warns if that is not known. */
-export async function plannedComponents(stack: Stack, plan: RollPlan, context: RolloutContext): Promise<string[]> {
+export async function plannedComponents(stack: Stack, plan: Plan, context: RolloutContext): Promise<string[]> {
   if (plan.nodes.length > 0 || !kubernetesIn(context)) return [];
   try {
     return (await outdatedComponents(stack)).map(changeOf);

@@ -10,7 +10,7 @@ import { UpdateError } from '../../engine/pulumi/engine';
 import { CONFIGURATION_TYPE } from '../../engine/state/state';
 import { clusterPorts, isActive } from '../../engine/access/ports';
 import { diagnoseCluster } from '../../plan/drift/compare';
-import type { RollPlan } from '../../plan/rollPlan';
+import type { Plan } from '../../plan/rollPlan';
 import type { RolloutContext } from '../../plan/rolloutContext';
 import { leaseIn } from '../common/lease';
 import type { Request } from '../common/request';
@@ -24,7 +24,7 @@ import { StackView } from '../../engine/view';
  * nodes, or what a node in progress waits for. All others are applied last, so that a mistake reaches one node first.
  */
 export function urgentConfigurations(
-  { remaining }: Pick<RollPlan, 'remaining'>,
+  { remaining }: Pick<Plan, 'remaining'>,
   context: Pick<RolloutContext, 'snapshot' | 'causes'>,
   { stack, log }: Pick<Session, 'stack' | 'log'>,
   { nodes }: Pick<Request, 'nodes'>,

@@ -4,9 +4,8 @@ import type { InterruptedCreation } from '../../engine/vms/interruptedCreations'
 import { needsMoreConsent } from '../../plan/deletions';
 import { needsOnlyConfirmed, permissionsOf } from '../../plan/permissions';
 import { EMPTY_REPORT, type PreflightReport } from '../../plan/preflightReport';
-import type { FullPlan } from '../../plan/readPlan';
 import type { RolloutContext } from '../../plan/rolloutContext';
-import { remainingInRun, type RollPlan } from '../../plan/rollPlan';
+import { remainingInRun, type Plan, type Preview } from '../../plan/rollPlan';
 import type { Deadline } from '../common/deadline';
 import type { Result } from '../common/outcome';
 import type { Caller, Request } from '../common/request';
@@ -25,13 +24,13 @@ export interface Attempt {
   /** A part finishes only the nodes that are out of service, on behalf of the whole rollout. */
   readonly scope: 'whole' | Part['because'];
   /** Plans that the user has confirmed in earlier attempts. */
-  readonly confirmed: readonly RollPlan[];
+  readonly confirmed: readonly Plan[];
   /** It saves a preview, unless what it has read has changed since. */
   readonly known?: KnownPreview | undefined;
 }
 
 export interface KnownPreview {
-  previewed: RollPlan;
+  previewed: Preview;
   /** The `updateDigest` of what it has read. */
   digest: string;
   /** The nodes that it was asked to replace. */
@@ -46,13 +45,13 @@ export interface Pass {
   inProgress: string[];
   /** They are removed before the rollout. While a node is out of service, templates are removed only when they are due. */
   interruptedVms: InterruptedCreation[];
-  previewed: RollPlan;
+  previewed: Preview;
   digests: Digests;
   basis: Basis;
 }
 
 export interface PlannedPass extends Pass {
-  plan: FullPlan;
+  plan: Plan;
 }
 
 /** Its preflight has found no blocker. */
@@ -95,10 +94,10 @@ export function onlyRestores({ scope }: Attempt): boolean {
 /** Asks the caller, unless the plan needs nothing beyond one that is confirmed already. */
 export async function isConfirmed(
   { caller, confirmed }: Attempt,
-  plan: RollPlan,
+  plan: Plan,
   report: PreflightReport = EMPTY_REPORT,
 ): Promise<boolean> {
-  const covers = (earlier: RollPlan): boolean =>
+  const covers = (earlier: Plan): boolean =>
     needsOnlyConfirmed(permissionsOf(plan), permissionsOf(earlier)) &&
     !needsMoreConsent(plan, earlier) &&
     lossesBeyond(usersLosses(remainingInRun(plan)), usersLosses(remainingInRun(earlier))).length === 0;

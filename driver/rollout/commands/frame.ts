@@ -22,7 +22,7 @@ export interface Proposal {
   permissions: Permissions;
   basis: Basis;
   /** The VMs that the run may delete. */
-  deletions?: Deletion[] | undefined;
+  deletions?: Deletion[];
   /** The user's own resources that it deletes or replaces. */
   usersLosses?: UsersLoss[];
   /** Nodes that earlier runs have left out of service. */

@@ -22,6 +22,7 @@ import {
   planAgain,
   type PlannedPass,
 } from './attempt';
+import { EMPTY_PLAN } from '../../plan/rollPlan';
 
 // The phases of `roll` that clean up after an earlier run. What they change outdates the plan, so a new one follows.
 
@@ -30,7 +31,7 @@ export async function revertSettings(pass: Pass): Promise<Pass | End> {
   const [{ session, request }, { config }] = [attempt, context];
   const toRevert = interruptedSettings(session, leaseIn(context));
   if (toRevert.length === 0) return pass;
-  if (!(await isConfirmed(attempt, { nodes: [], prepare: [], remaining: [], takenBack: toRevert })))
+  if (!(await isConfirmed(attempt, { ...EMPTY_PLAN, takenBack: toRevert })))
     return exit(stoppedBy(notConfirmed(), session.log));
   const flux = new FluxSuspension(await connectKubernetes(session.stack, config), session);
   try {
@@ -48,7 +49,7 @@ export async function revertSettings(pass: Pass): Promise<Pass | End> {
 /** A node that turns out to have joined is planned again, like any other. */
 export async function recordLateJoins(pass: PlannedPass): Promise<PlannedPass | End> {
   const { attempt, context, plan } = pass;
-  return (await finishLateJoins(attempt.session, context.state, plan.deletions ?? [])) ? planAgain(attempt) : pass;
+  return (await finishLateJoins(attempt.session, context.state, plan.deletions)) ? planAgain(attempt) : pass;
 }
 
 /**
@@ -71,7 +72,7 @@ export async function removeInterruptedVms(pass: CheckedPass): Promise<CheckedPa
   const { attempt, interruptedVms, inProgress, previewed, digests, plan, report } = pass;
   if (interruptedVms.length === 0) return pass;
   const { session, request, confirmed } = attempt;
-  const removed = [...interruptedVms.map(({ vm }) => vmText(vm)), ...(plan.removed ?? [])];
+  const removed = [...interruptedVms.map(({ vm }) => vmText(vm)), ...plan.removed];
   if (!(await isConfirmed(attempt, { ...plan, removed }, report))) return exit(stoppedBy(notConfirmed(), session.log));
   for (const { vm } of interruptedVms) session.log.progress(`removing the half created VM ${vm.vmId}`, vm.name);
   // If the state never had these VMs, their removal does not change the preview, and the node need not wait for another one.

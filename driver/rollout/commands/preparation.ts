@@ -3,7 +3,7 @@ import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import type { StackConfig } from '../../../config/schema';
 import type { ResourceChange } from '../../engine/pulumi/changes';
 import { UpdateError } from '../../engine/pulumi/engine';
-import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
+import type { PlannedNode, Plan } from '../../plan/rollPlan';
 import { CommandError } from '../../run/exit';
 import { mayPrecedeTemplates, neededBy, prepareFor, removeBegunTemplates } from '../common/prepare';
 import type { Run } from '../common/run';
@@ -24,7 +24,7 @@ export class Preparation {
   constructor(
     private readonly run: Run,
     private readonly config: StackConfig,
-    { prepare, removed = [] }: Pick<RollPlan, 'prepare' | 'removed'>,
+    { prepare, removed }: Pick<Plan, 'prepare' | 'removed'>,
   ) {
     this.left = prepare;
     this.hasBegunTemplates = removed.length > 0;

@@ -3,9 +3,9 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { heldNodes } from '../../../config/releases/held';
 import { findEarlyBlockers } from '../../plan/earlyBlockers';
 import { preflightRequest } from '../../plan/preflightRequest';
-import { readPlan, type FullPlan } from '../../plan/readPlan';
+import { readPlan } from '../../plan/readPlan';
 import { stillRequested, unfinishedOfBatch } from '../methods/nodesInProgress';
-import { planRoll, type RollPlan } from '../../plan/rollPlan';
+import { planRoll, type Plan, type Preview } from '../../plan/rollPlan';
 import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
 import { leaseIn, tryReadLease } from '../common/lease';
 import type { StackView } from '../../engine/view';
@@ -13,7 +13,7 @@ import { namesInProgress } from '../common/namesInProgress';
 import type { EarlyBlockersListener, Request } from '../common/request';
 
 /** @param acceptUsedIds the run first removes the VMs whose creation was interrupted. */
-type Previewer = (replace: string[], acceptUsedIds: boolean) => Promise<RollPlan>;
+type Previewer = (replace: string[], acceptUsedIds: boolean) => Promise<Preview>;
 
 /** `plan` has no id, and previews without policies. */
 interface Reader {
@@ -31,7 +31,7 @@ export async function previewAsRoll(
   view: StackView<Stack>,
   request: Request,
   reader: Reader,
-): Promise<{ previewed: RollPlan; cluster: RolloutContext; requested: string[] }> {
+): Promise<{ previewed: Preview; cluster: RolloutContext; requested: string[] }> {
   const { replace } = request;
   const {
     runId,
@@ -78,16 +78,16 @@ async function wasInterrupted(view: StackView<Stack>): Promise<boolean> {
 /** What `roll` makes of that preview. `plan` and `check --roll` show the same. */
 export async function planAsRoll(
   stack: Stack,
-  previewed: RollPlan,
+  previewed: Preview,
   cluster: RolloutContext,
   request: Request,
-): Promise<FullPlan> {
+): Promise<Plan> {
   const plan = await readPlan(stack, previewed, cluster, { ...request, unfinished: unfinishedOfBatch(cluster) });
   return { ...plan, held: heldNodes(cluster.config), downNodes: downForLastUpdate(plan, cluster) };
 }
 
 /** The preflight lets a node get its new VM although another one is down, and cannot take its part of the last update. */
-function downForLastUpdate(plan: FullPlan, context: RolloutContext): string[] {
+function downForLastUpdate(plan: Plan, context: RolloutContext): string[] {
   const inProgress = namesInProgress(leaseIn(context), context.state.halfReplacedNodes());
   const { updates = [] } = preflightRequest(plan, context.config);
   const changes = updates.filter(({ name }) => !inProgress.includes(name));

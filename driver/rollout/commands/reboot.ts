@@ -13,6 +13,7 @@ import { readRolloutContext } from '../../plan/rolloutContext';
 import { permissionsUpTo } from '../../plan/permissions';
 import { runProposal } from './frame';
 import { StackView } from '../../engine/view';
+import { EMPTY_PLAN } from '../../plan/rollPlan';
 
 export interface RebootOptions {
   /** Default: rollout.rebootMode. */
@@ -33,7 +34,7 @@ export async function rebootNode(
   const { talos } = inputs.release;
   const context = await readRolloutContext(new StackView(stack), 'causes');
   const change = absenceOf(inputs.node, 'reboot', talos);
-  await requirePreflight(session, { command: 'reboot', nodes: [change], prepare: [] }, context);
+  await requirePreflight(session, { ...EMPTY_PLAN, command: 'reboot', nodes: [change] }, context);
   const proposal = {
     command: 'reboot',
     again: `reboot ${name}`,

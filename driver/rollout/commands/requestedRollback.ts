@@ -20,7 +20,7 @@ import { previewForNodes } from '../common/ownViolations';
 import { neededBy, templateIdsIn } from '../common/prepare';
 import { type WayBack, wayBackTo, noWayBack, talosRollback } from '../methods/wayBack';
 import { wantedSchematics } from '../../engine/state/schematics';
-import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
+import { EMPTY_PLAN, planRoll, type PlannedNode, type Preview } from '../../plan/rollPlan';
 import { readPlan } from '../../plan/readPlan';
 import { needNewVm } from '../../../config/planner/planner';
 import { reasonsOf } from '../../../config/planner/reasons';
@@ -95,7 +95,12 @@ export async function rollBackOnRequest(
   const deletions = replaces ? await askAboutNodes(stack, state, [name], 'data') : [];
   const { node } = (await nodeInputs(stack, name)).inputs;
   const inPlaceChange = { ...absenceOf(node, 'upgrade', from), to, release };
-  const begun = await preflight(session, view, way, { nodes: [inPlaceChange], prepare: [], ...replacement, deletions });
+  const begun = await preflight(session, view, way, {
+    ...EMPTY_PLAN,
+    nodes: [inPlaceChange],
+    ...replacement,
+    deletions,
+  });
   const doubts = [
     ...deletions.map(doubtText),
     ...begun.map(
@@ -108,7 +113,7 @@ export async function rollBackOnRequest(
     again: `rollback ${name}`,
     changes: [{ name, role: config.nodes[name]?.role ?? '', from, to, action: planned }],
     permissions: permissionsUpTo([name], replaces ? 'delete' : 'stop'),
-    basis: basisOf(digests, plan.changes ?? [], 'unchecked'),
+    basis: basisOf(digests, plan.changes, 'unchecked'),
     deletions,
     confirm: async () => !given.signal.aborted && confirm(`${doubts.join('')} ${question}`.trim()),
   };
@@ -131,7 +136,7 @@ function previewWayBack(
   name: string,
   { run }: WayBack,
   replace?: string[],
-): Promise<RollPlan> {
+): Promise<Preview> {
   return previewForNodes([name], policyPacks, (packs) =>
     planRoll(view, { ...run, acceptUsedIds: true }, packs, replace),
   );
@@ -193,7 +198,7 @@ async function methodFor(
   view: StackView<Stack>,
   name: string,
   way: WayBack,
-  plan: RollPlan,
+  plan: Preview,
   isForced = false,
 ): Promise<ChosenMethod> {
   const { stack } = session;
@@ -251,8 +256,8 @@ async function isNewVmWorse(view: StackView<Stack>, back: PlannedNode, config: S
   if (drawbackOfNewVm(back) !== undefined) return true;
   const context = await readRolloutContext(view, 'manual changes', []);
   const planOf = (nodes: PlannedNode[]): PreflightPlan => ({
+    ...EMPTY_PLAN,
     command: 'rollback',
-    prepare: [],
     nodes: nodes.map((node) => (node.wouldLose ? { ...node, action: 'upgrade' } : node)),
   });
   const judged = await withAvoidableLosses(view.stack, [back], { ...context, config }, planOf);

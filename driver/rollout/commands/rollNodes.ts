@@ -3,8 +3,7 @@ import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import { planNextBatch } from '../../plan/batches';
 import { causesOfUnfinished } from '../../plan/drift/compareNow';
-import type { FullPlan } from '../../plan/readPlan';
-import type { PlannedNode } from '../../plan/rollPlan';
+import type { Plan, PlannedNode } from '../../plan/rollPlan';
 import { ExitCode } from '../../run/exit';
 import { failureIn, recordOf } from '../../run/record';
 import { causeLines } from '../../show/findings';
@@ -26,7 +25,7 @@ export interface NodeRollout {
   run: Run;
   request: Request;
   caller: Caller;
-  plan: FullPlan;
+  plan: Plan;
   /** The changes of this run, in their order. */
   nodes: PlannedNode[];
   deadline: Deadline;

@@ -81,7 +81,7 @@ async function beginRollout(pass: ConfirmedPass, continuation: Continuation): Pr
   await status.flux.suspend(parseKustomizations(suspended));
   await status.rolling(`${counted(plan.nodes.length, 'node')} to go`);
   const run: Run = { ...pass.run, beforeUpdate: () => status.flux.suspendAgain() };
-  run.progress.goneNodes = plan.goneNodes ?? [];
+  run.progress.goneNodes = plan.goneNodes;
   return {
     run,
     request,
@@ -122,7 +122,7 @@ async function runStages(rollout: Rollout, config: StackConfig): Promise<Result>
   }
 }
 
-function done({ run, plan: { downNodes = [] } }: Rollout): Result {
+function done({ run, plan: { downNodes } }: Rollout): Result {
   const left = [...new Set([...recordOf(run.log.events).remaining, ...downNodes])];
   const [differ, them] = left.length === 1 ? ['differs', 'it'] : ['differ', 'them'];
   const next =
@@ -170,7 +170,7 @@ async function finishRecorded(rollout: Rollout): Promise<undefined> {
 
 /** The state may have forgotten dependencies because of a removed node, or those of the user's resources on a changed one. */
 function needsWholeUpdate({ plan, nodes }: Rollout): boolean {
-  const hasUsers = nodes.length > 0 && plan.changes?.some((one) => isUsersChange(one) && !one.isStateOnly) === true;
+  const hasUsers = nodes.length > 0 && plan.changes.some((one) => isUsersChange(one) && !one.isStateOnly);
   return plan.remaining.length > 0 || hasUsers || nodes.some(({ action }) => action === 'remove');
 }
 

@@ -4,7 +4,7 @@ import { planCluster } from '../../../config/plan';
 import type { InterruptedCreation } from '../../engine/vms/interruptedCreations';
 import { reconcile } from '../../engine/repairs/reconcile';
 import { refuseStaleState } from '../../engine/repairs/staleState';
-import { planRoll, type RollPlan } from '../../plan/rollPlan';
+import { planRoll, type Preview } from '../../plan/rollPlan';
 import { removedNodes } from '../../plan/renamedNodes';
 import { Blocked, CommandError } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
@@ -30,7 +30,7 @@ export async function readPass(attempt: Attempt): Promise<Pass> {
   const ofNodes = await repairState(attempt, view);
   const digests = readDigests(stack);
   const isKnown = known && known.digest === (await updateDigest({ ...session, ...digests }));
-  const preview = async (forced: string[], acceptUsedIds: boolean): Promise<RollPlan> => {
+  const preview = async (forced: string[], acceptUsedIds: boolean): Promise<Preview> => {
     if (isKnown && isDeepStrictEqual(forced, known.replace)) return known.previewed;
     if (!onlyRestores(attempt)) return planRoll(view, { runId, acceptUsedIds }, policyPacks, forced);
     return previewForNodes(request.nodes ?? [], policyPacks, (packs) =>
@@ -49,7 +49,7 @@ export async function readPass(attempt: Attempt): Promise<Pass> {
     previewed,
     digests,
     // The preview of a run that only restores may have had no policies.
-    basis: basisOf(digests, previewed.changes ?? [], onlyRestores(attempt) ? 'unchecked' : 'checked'),
+    basis: basisOf(digests, previewed.changes, onlyRestores(attempt) ? 'unchecked' : 'checked'),
   };
 }
 

@@ -1,6 +1,6 @@
 import type { ResourceChange } from '../../engine/pulumi/changes';
 import { clusterPorts } from '../../engine/access/ports';
-import { remainingInRun, nodesLeftOut } from '../../plan/rollPlan';
+import { EMPTY_PLAN, remainingInRun, nodesLeftOut } from '../../plan/rollPlan';
 import { kubernetesIn } from '../../plan/rolloutContext';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { ExitCode, notConfirmed, withExtent } from '../../run/exit';
@@ -98,7 +98,7 @@ export async function preflight(given: PlannedPass): Promise<CheckedPass | End> 
 
 /** The machine configurations that are applied before the first node, and also if the rollout is blocked. */
 function urgentIn({ attempt, context, inProgress, interruptedVms, previewed, plan }: PlannedPass): ResourceChange[] {
-  if (plan.refused?.length || interruptedVms.length > 0 || onlyRestores(attempt)) return [];
+  if (plan.refused.length > 0 || interruptedVms.length > 0 || onlyRestores(attempt)) return [];
   // A node that was interrupted in the drain for its settings must still get them with checks and a way back.
   const later = plan.nodes.filter(
     ({ name, action, forced }) =>
@@ -113,7 +113,7 @@ async function endBlocked(pass: PlannedPass, urgent: ResourceChange[], problems:
   const { attempt, context, basis } = pass;
   const { session } = attempt;
   const refusal = withExtent(problems, session.log.hasChanged());
-  const mayConfigure = urgent.length > 0 && (await isConfirmed(attempt, { nodes: [], prepare: [], remaining: urgent }));
+  const mayConfigure = urgent.length > 0 && (await isConfirmed(attempt, { ...EMPTY_PLAN, remaining: urgent }));
   const blocked = mayConfigure
     ? await configureBlocked(startRun(session, {}, basis), context, urgent, refusal)
     : refusal;

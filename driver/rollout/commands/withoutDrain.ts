@@ -5,7 +5,7 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { StackConfig } from '../../../config/schema';
 import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
-import { planRoll, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
+import { planRoll, type PlannedNode, type Plan, type Preview } from '../../plan/rollPlan';
 import { Blocked, CommandError, notConfirmed } from '../../run/exit';
 import { refuse, requirePreflight } from '../guards/blockers';
 import { changeBatch } from '../methods/changeBatch';
@@ -37,7 +37,7 @@ import { changesSettings } from '@prox-ops/operations/runtime/contract/nodeChang
 export class NeedsRollout extends Blocked {
   constructor(
     message: string,
-    readonly previewed: RollPlan,
+    readonly previewed: Preview,
   ) {
     super(message);
   }
@@ -50,10 +50,10 @@ export async function planUp(
   session: Session,
   config: StackConfig,
   interruptedVms: InterruptedCreation[] = [],
-): Promise<{ plan: RollPlan; changes: PlannedNode[]; state: StackState }> {
+): Promise<{ plan: Plan; changes: PlannedNode[]; state: StackState }> {
   const { stack, policyPacks } = session;
   const context = { runId: session.runId, ...(interruptedVms.length > 0 && { acceptUsedIds: true }) };
-  const read = (): Promise<[RollPlan, RolloutContext]> => {
+  const read = (): Promise<[Preview, RolloutContext]> => {
     const view = new StackView(stack);
     return Promise.all([planRoll(view, context, policyPacks), readRolloutContext(view)]);
   };
@@ -66,8 +66,8 @@ export async function planUp(
   const [current, known] = interrupted.length > 0 ? await read() : [previewed, cluster];
   const { state, machines } = known;
   const plan = await readPlan(stack, current, { config, state, machines }, { approveMajor: true });
-  if (await finishLateJoins(session, state, plan.deletions ?? [])) return planUp(session, config, interruptedVms);
-  refuse(plan.refused ?? []);
+  if (await finishLateJoins(session, state, plan.deletions)) return planUp(session, config, interruptedVms);
+  refuse(plan.refused);
   const nodes = plan.nodes.flatMap(withoutReboot);
   session.log.emit({ type: 'run.planned', nodes: namesOf(nodes) });
   refuseRollout(nodes, current);
@@ -76,18 +76,17 @@ export async function planUp(
     { ...withoutBegun({ ...plan, nodes }), command: 'up' },
     known,
   );
-  plan.differences = differences;
-  return { plan, state, changes: nodes.filter(({ action }) => action === 'apply') };
+  return { plan: { ...plan, differences }, state, changes: nodes.filter(({ action }) => action === 'apply') };
 }
 
 /** A node whose disk grows has a reboot in its plan, which `up` leaves to the user. */
-function permissionsOfUp(plan: RollPlan): Permissions {
+function permissionsOfUp(plan: Plan): Permissions {
   const nodes = plan.nodes.map((node): PlannedNode => (changesSettings(node) ? { ...node, action: 'apply' } : node));
   return permissionsOf({ ...plan, nodes });
 }
 
 /** A new node has its VM already if its first join was interrupted. */
-export function withoutBegun(plan: RollPlan): RollPlan {
+export function withoutBegun(plan: Plan): Plan {
   const hasVm = ({ vmName, losesVm }: PlannedNode): boolean => vmName !== undefined && !losesVm;
   return { ...plan, nodes: plan.nodes.filter((node) => node.action !== 'add' || !hasVm(node)) };
 }
@@ -100,7 +99,7 @@ function withoutReboot(node: PlannedNode): PlannedNode[] {
   return differences.length === 0 ? [] : [{ ...node, differences, action: settingsAction(differences) }];
 }
 
-function refuseRollout(nodes: PlannedNode[], previewed: RollPlan): void {
+function refuseRollout(nodes: PlannedNode[], previewed: Preview): void {
   const ofRollout = nodes.filter(({ action, forced }) => action !== 'apply' && (action !== 'add' || forced));
   const groups = [...Map.groupBy(ofRollout, (node) => (node.action === 'finish' ? 'replace' : verbOf(node)))];
   const what = groups.map(([verb, same]) => `${verb} ${named(namesOf(same))}`);
@@ -126,7 +125,7 @@ export async function confirmUp<Given extends Session>(
     command: 'up',
     changes: [...settings, ...addedIn(plan)],
     permissions: permissionsOfUp(plan),
-    basis: basisOf(digests, plan.changes ?? [], 'checked'),
+    basis: basisOf(digests, plan.changes, 'checked'),
     deletions: plan.deletions,
     usersLosses: usersLosses(plan.changes),
     confirm,
@@ -136,7 +135,7 @@ export async function confirmUp<Given extends Session>(
 }
 
 /** The update of the whole stack builds them, all at the same time. */
-function addedIn({ nodes }: RollPlan): PlannedNode[] {
+function addedIn({ nodes }: Plan): PlannedNode[] {
   return nodes.filter(({ action }) => action === 'add');
 }
 
@@ -144,7 +143,7 @@ function addedIn({ nodes }: RollPlan): PlannedNode[] {
  * Gives running nodes their new settings, one after the other, without a drain.
  * The update of the whole stack must follow. @throws CommandError at the first node that does not get them.
  */
-export async function applyWithoutDrain(run: Run, plan: RollPlan, settings: PlannedNode[]): Promise<void> {
+export async function applyWithoutDrain(run: Run, plan: Plan, settings: PlannedNode[]): Promise<void> {
   if (settings.length === 0) return;
   await prepareFor(run, { ...templatesOf(plan), nodes: settings }, 'up');
   const stop = await changeInOrder(run, {

@@ -32,7 +32,7 @@ export async function noteFullUpdate(sources: Sources): Promise<void> {
 }
 
 /** Whether an update of the whole stack would leave the state as it is. @param changes all resources of its preview. */
-export async function isStackUpToDate(sources: Sources, changes: ResourceChange[] = []): Promise<boolean> {
+export async function isStackUpToDate(sources: Sources, changes: ResourceChange[]): Promise<boolean> {
   if (!changes.some(({ outputs }) => outputs) || !changes.every(staysTheSame)) return false;
   return (await readNote(sources)).includes(await updateDigest(sources));
 }
@@ -46,7 +46,7 @@ export type SkipUpdate = (recorded: Progress['awaitingUpdate']) => Promise<boole
 /** Call it before the first change of a run. @param changes all resources of its preview. */
 export async function prepareSkip(
   sources: Sources & Pick<Session, 'log' | 'signal'>,
-  changes: ResourceChange[] = [],
+  changes: ResourceChange[],
 ): Promise<SkipUpdate> {
   const provider = changes.find(getsOtherSettings);
   const others = changes.filter((one) => one !== provider && !(staysTheSame(one) && keepsInputs(one)));

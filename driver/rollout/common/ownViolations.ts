@@ -1,4 +1,4 @@
-import type { RollPlan } from '../../plan/rollPlan';
+import type { Preview } from '../../plan/rollPlan';
 import { Blocked } from '../../run/exit';
 
 /**
@@ -9,8 +9,8 @@ import { Blocked } from '../../run/exit';
 export async function previewForNodes(
   names: readonly string[],
   policyPacks: string[],
-  preview: (policyPacks: string[]) => Promise<RollPlan>,
-): Promise<RollPlan> {
+  preview: (policyPacks: string[]) => Promise<Preview>,
+): Promise<Preview> {
   try {
     return await preview(policyPacks);
   } catch (error) {

@@ -8,7 +8,7 @@ import type { StackConfig } from '../../../config/schema';
 import { clusterPorts } from '../../engine/access/ports';
 import { reconcile } from '../../engine/repairs/reconcile';
 import { duration } from '../../run/format';
-import { isOnlyDeleted, type PlannedNode, type RollPlan } from '../../plan/rollPlan';
+import { isOnlyDeleted, type PlannedNode, type Preview } from '../../plan/rollPlan';
 import type { ResourceChange } from '../../engine/pulumi/changes';
 import { recordVms } from '../../engine/repairs/repairs';
 import { GUARD_TYPE, guardOf, IMAGE_TYPE, SCHEMATIC_TYPE, VM_TYPE, readState } from '../../engine/state/state';
@@ -25,7 +25,7 @@ const SIGN_OF_LIFE = 120_000;
 /** Creates what the updates of single nodes depend on. Call it before the first of them. @throws CommandError. */
 export async function prepareFor(
   run: Run,
-  { prepare, nodes }: Pick<RollPlan, 'prepare' | 'nodes'>,
+  { prepare, nodes }: Pick<Preview, 'prepare' | 'nodes'>,
   command: string,
 ): Promise<void> {
   const { stack, log, signal } = run;
@@ -60,7 +60,7 @@ async function withSignsOfLife({ stack, log }: Session, update: Promise<void>): 
 }
 
 /** The part of a plan's preparation that new VMs need. Unlike add-ons, it works without the Kubernetes API. */
-export function templatesOf({ prepare }: Pick<RollPlan, 'prepare'>): Pick<RollPlan, 'prepare' | 'nodes'> {
+export function templatesOf({ prepare }: Pick<Preview, 'prepare'>): Pick<Preview, 'prepare' | 'nodes'> {
   return {
     prepare: prepare.filter(({ type }) => [SCHEMATIC_TYPE, IMAGE_TYPE, VM_TYPE, GUARD_TYPE].includes(type)),
     nodes: [],
@@ -129,7 +129,7 @@ interface VmInputs {
  * clone, and the VM's next update comes too late. So the VM gets its disk before `prepare` replaces that template.
  * @throws CommandError.
  */
-async function detachLinkedClones({ stack, log }: Session, prepare: RollPlan['prepare']): Promise<void> {
+async function detachLinkedClones({ stack, log }: Session, prepare: Preview['prepare']): Promise<void> {
   const templateIds = prepare
     .filter((change) => change.type === VM_TYPE && (change.ops.includes('replace') || isOnlyDeleted(change)))
     .map(({ before }) => before?.vmId);

@@ -2,7 +2,7 @@ import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import type { StackConfig } from '../../../config/schema';
 import type { FailedRelease } from '../../plan/failedReleases';
 import type { PreflightReport } from '../../plan/preflightReport';
-import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
+import type { PlannedNode, Plan } from '../../plan/rollPlan';
 import type { Digests } from './run';
 
 /** What the user has asked of `roll` or `plan`. `requestFrom` makes it from the flags. */
@@ -36,7 +36,7 @@ export interface Caller {
   /** It could not follow the advice to run again. So after finishing a node that blocked the others, the run plans again. */
   isScript: boolean;
   /** Nothing is changed when it returns false. */
-  confirm: (plan: RollPlan, report: PreflightReport) => Promise<boolean>;
+  confirm: (plan: Plan, report: PreflightReport) => Promise<boolean>;
   /** Asked before each batch. With a reason, the run begins no further node. */
   whyPaused: () => Promise<string | undefined>;
   /** Called when the state has everything that the stack file describes. */

@@ -7,7 +7,7 @@ import { type Comparison, differencesIn } from '../../plan/drift/compare';
 import { compareNow } from '../../plan/drift/compareNow';
 import { unreadText } from '../../plan/drift/differenceText';
 import { isUnapplied } from '../../plan/drift/manualChange';
-import type { PlannedNode, RollPlan } from '../../plan/rollPlan';
+import type { PlannedNode, Plan } from '../../plan/rollPlan';
 import { waitingFor } from '../../run/activity';
 import { messageOf } from '../../run/exit';
 import type { Result } from '../common/outcome';
@@ -20,7 +20,7 @@ import { StackView } from '../../engine/view';
  */
 export async function whyNotDone(
   { stack, log }: Pick<Session, 'stack' | 'log'>,
-  plan: RollPlan,
+  plan: Plan,
   onCompared: (found: Comparison) => void = () => undefined,
 ): Promise<string | undefined> {
   const { nodes } = plan;
@@ -46,7 +46,7 @@ export async function whyNotDone(
 }
 
 /** Undefined if everything that the stack file has is in effect. */
-export function unappliedText(findings: Finding[] = []): string | undefined {
+export function unappliedText(findings: Finding[]): string | undefined {
   const lines = findings.filter(isUnapplied).map(({ message }) => `  ${message}`);
   if (lines.length === 0) return undefined;
   const next = `To see how to apply them: ${proxOps('status')}`;
@@ -54,21 +54,21 @@ export function unappliedText(findings: Finding[] = []): string | undefined {
 }
 
 /** The result of a run without a failure. It is not done while a setting is only stored. */
-export function unlessUnapplied(result: Result, findings: Finding[] | undefined): Result {
+export function unlessUnapplied(result: Result, findings: Finding[]): Result {
   const text = unappliedText(findings);
   if (text === undefined) return result;
   return { ...result, outcome: 'incomplete', message: [result.message, text].filter(Boolean).join('\n') };
 }
 
 /** A node may also differ in what this run has left alone, like a manual change. */
-function wasPlanned(left: NodeDifference, { name, action, differences }: PlannedNode, plan: RollPlan): boolean {
+function wasPlanned(left: NodeDifference, { name, action, differences }: PlannedNode, plan: Plan): boolean {
   if (left.node !== name) return false;
   if (left.setting === 'node') return action === 'add' || action === 'remove';
   if (left.of === 'configuration') return differencesOfKind(differences, 'setting').length > 0 && wasShown(left, plan);
   return differences.some((difference) => isAbout(left, difference));
 }
 
-function wasShown({ node, setting }: NodeDifference, { differences = [], manualChanges = [] }: RollPlan): boolean {
+function wasShown({ node, setting }: NodeDifference, { differences, manualChanges }: Plan): boolean {
   if (manualChanges.some((one) => one.node === node && concerns(one, aboutSetting(setting)))) return false;
   return differences.some((one) => one.node === node && one.setting === setting);
 }

@@ -108,9 +108,5 @@ export async function prepareTemplate(run: Run, name: string): Promise<void> {
   const nodes = plan.nodes.filter((node) => node.name === name);
   const prepare = neededBy(await view.config(), plan.prepare, nodes);
   await removeBegunTemplates(run, prepare);
-  await prepareFor(
-    { ...run, basis: basisOf(digests, plan.changes ?? [], 'unchecked') },
-    { prepare, nodes: [] },
-    'rollback',
-  );
+  await prepareFor({ ...run, basis: basisOf(digests, plan.changes, 'unchecked') }, { prepare, nodes: [] }, 'rollback');
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import { exitCodeOfPlan, exitCodeOfStatus } from '../../../driver/cli/pending';
 import { situation, type SituationFinding } from '../../../driver/cli/situation/read';
-import type { RollPlan } from '../../../driver/plan/rollPlan';
+import { EMPTY_PLAN, type Plan } from '../../../driver/plan/rollPlan';
 import { manualChange } from '../../../driver/plan/drift/manualChange';
 import type { StackStatus } from '../../../driver/plan/stackStatus';
 import { unanswered } from '../../../driver/plan/unanswered';
@@ -38,9 +38,9 @@ describe('status --exit-code', () => {
 
 describe('plan --exit-code', () => {
   type Known = Parameters<typeof exitCodeOfPlan>[1];
-  const codeOf = (plan: Partial<RollPlan>, known: Partial<Known> = {}, mayBeOutdated = false): Promise<number> =>
+  const codeOf = (plan: Partial<Plan>, known: Partial<Known> = {}, mayBeOutdated = false): Promise<number> =>
     exitCodeOfPlan(
-      { nodes: [], prepare: [], remaining: [], ...plan },
+      { ...EMPTY_PLAN, ...plan },
       { machines: { edits: [], manualChanges: [], unread: [] }, lease: undefined, ...known },
       () => Promise.resolve(mayBeOutdated),
     );
@@ -61,7 +61,7 @@ describe('plan --exit-code', () => {
     const known = { machines: { edits: [], manualChanges: [], unread: ['w1'] } };
     await assert.rejects(codeOf({ manualChanges: [silent] }, known), NOT_KNOWN);
     assert.equal(await codeOf({ manualChanges: [silent, changed] }, known), 7);
-    const plan = { nodes: [], prepare: [], remaining: [] };
+    const plan = EMPTY_PLAN;
     assert.match(planText({ ...plan, manualChanges: [silent] }), /but w1 could not be compared with the stack file\.$/);
     assert.match(planText({ ...plan, manualChanges: [silent, changed] }), /but w2 differs from/);
   });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { validate } from '../../../config/validate';
 import { endpointFindings } from '../../../driver/plan/rules/endpoint';
-import type { PlannedNode } from '../../../driver/plan/rollPlan';
+import { EMPTY_PLAN, type PlannedNode } from '../../../driver/plan/rollPlan';
 import { preflightRequest } from '../../../driver/plan/preflightRequest';
 import { neededPrivileges } from '../../../driver/plan/privileges';
 import { readSite } from '../../../operations/src/clients/proxmox/inventory';
@@ -33,7 +33,7 @@ describe('what the machines of a stack file need', () => {
       action: 'replace',
       differences: [],
     } as unknown as PlannedNode;
-    const [change] = preflightRequest({ nodes: [node], prepare: [] }, config).changes;
+    const [change] = preflightRequest({ ...EMPTY_PLAN, nodes: [node] }, config).changes;
     const missing = async (host: string, pool: string, mtu?: string): Promise<unknown[]> => {
       const answers: Record<string, object[]> = {
         '/cluster/resources': [

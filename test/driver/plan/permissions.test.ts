@@ -28,7 +28,7 @@ describe('what a plan permits', () => {
 
   it('is a new configuration for a node that only has remaining changes', () => {
     const remaining = [vm({ type: CONFIGURATION_TYPE, ops: ['update'] })];
-    assert.deepEqual(permissionsOf({ nodes: [], remaining }), { w1: { upTo: 'configure' } });
+    assert.deepEqual(permissionsOf({ nodes: [], remaining, changes: [] }), { w1: { upTo: 'configure' } });
   });
 
   it('spares the VM of an unfinished node, unless the preview replaces it or the node is rolled back', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { EngineEvent, OpType } from '@pulumi/pulumi/automation';
 import { ChangeSet } from '../../../driver/engine/pulumi/changes';
-import { planFrom, plannedNode } from '../../../driver/plan/rollPlan';
+import { EMPTY_PLAN, planFrom, plannedNode } from '../../../driver/plan/rollPlan';
 import { needNewVm } from '../../../config/planner/planner';
 import { reasonOf } from '../../../config/planner/reasons';
 import { whyOf } from '../../../driver/show/reasons';
@@ -44,7 +44,7 @@ const namesOf = (list: { name: string }[]) => list.map(({ name }) => name);
 function planOf(...events: EngineEvent[]) {
   const changes = new ChangeSet();
   for (const event of events) changes.add(event);
-  return planFrom(changes);
+  return { ...EMPTY_PLAN, ...planFrom(changes) };
 }
 
 describe('driver/plan', () => {
@@ -68,7 +68,7 @@ describe('driver/plan', () => {
       action: 'kubernetes' as const,
       part,
     }));
-    const text = planText({ nodes: [...inPlace, node], prepare: [], remaining: [] });
+    const text = planText({ ...EMPTY_PLAN, nodes: [...inPlace, node] });
     assert.match(text, /│ Kubernetes +│ action/);
     for (const action of ['update control plane', 'update kubelet', 'replace'])
       assert.match(text, new RegExp(`v1.35.4 -> v1.36.3 │ ${action}`));
@@ -238,7 +238,7 @@ describe('driver/plan', () => {
 
   it('is empty for an unchanged stack', () => {
     const plan = planOf(vm('same', 'w1', 'worker', 8004), leaseStep('same', 'w1'));
-    assert.deepEqual(plan, { nodes: [], prepare: [], remaining: [] });
+    assert.deepEqual([plan.nodes, plan.prepare, plan.remaining], [[], [], []]);
   });
 
   it('never targets a provider, which would delete nodes that are no longer in the program', () => {

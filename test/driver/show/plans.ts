@@ -1,5 +1,5 @@
 import type { PreflightReport } from '../../../driver/plan/preflightReport';
-import type { PlannedNode, RollPlan } from '../../../driver/plan/rollPlan';
+import { EMPTY_PLAN, type Plan, type PlannedNode } from '../../../driver/plan/rollPlan';
 
 export const PREFLIGHT: PreflightReport = { blockers: [], warnings: [], replicas: {}, storage: {}, expected: {} };
 
@@ -9,6 +9,6 @@ export function plannedNode(name: string, more: Partial<PlannedNode> = {}): Plan
   return { name, role: 'worker', vmId: 8004, ...change, differences: [], urns: [], known: true, ...more };
 }
 
-export function planOf(...nodes: PlannedNode[]): RollPlan {
-  return { nodes, prepare: [], remaining: [] };
+export function planOf(...nodes: PlannedNode[]): Plan {
+  return { ...EMPTY_PLAN, nodes };
 }

@@ -3,7 +3,7 @@ import { Command, Option } from 'commander';
 import { acceptSpellings, parseSeconds } from '../../../driver/cli/options';
 import { rollPrompt } from '../../../driver/cli/commands/roll';
 import { HEALTH_GATE_TYPE, VM_TYPE } from '../../../driver/engine/state/state';
-import type { PlannedNode, RollPlan } from '../../../driver/plan/rollPlan';
+import { EMPTY_PLAN, type PlannedNode, type Plan } from '../../../driver/plan/rollPlan';
 import { changesOf } from '../../support/planner';
 import { planText } from '../../../driver/show/planView';
 import { resourcesText, stepText } from '../../../driver/show/resourceWords';
@@ -39,14 +39,14 @@ describe('the terminal', () => {
   });
 
   it('calls the installation of an older release a downgrade', () => {
-    const planFor = (to: string): RollPlan => planOf(plannedNode('w1', { action: 'upgrade', from: 'v1.13.9', to }));
+    const planFor = (to: string): Plan => planOf(plannedNode('w1', { action: 'upgrade', from: 'v1.13.9', to }));
     assert.match(planText(planFor('v1.13.8')), /│ downgrade │/);
     assert.equal(rollPrompt(planFor('v1.13.8')), 'Downgrade w1?');
     assert.equal(rollPrompt(planFor('v1.13.10')), 'Upgrade w1?');
   });
 
   it('says which resources the end of a rollout deletes, and which it changes', () => {
-    const template = (name: string, op: 'delete' | 'update'): RollPlan['remaining'][number] => {
+    const template = (name: string, op: 'delete' | 'update'): Plan['remaining'][number] => {
       return { urn: urn(`prox-ops:template:NodeTemplates$${VM_TYPE}`, name), type: VM_TYPE, name, ops: [op] };
     };
     const remaining = [template('a', 'update'), template('b', 'delete'), template('c', 'delete')];
@@ -77,8 +77,11 @@ describe('the terminal', () => {
     const node = (name: string, action: PlannedNode['action']) => plannedNode(name, { action });
     const remaining = [
       { urn: urn(`prox-ops:node:TalosNode$${HEALTH_GATE_TYPE}`, 'w1-turn'), type: HEALTH_GATE_TYPE, ops: ['update'] },
-    ] as RollPlan['remaining'];
-    const text = (...nodes: PlannedNode[]) => planText({ nodes, prepare: [], remaining }).split('\n').at(-1);
+    ] as Plan['remaining'];
+    const text = (...nodes: PlannedNode[]) =>
+      planText({ ...EMPTY_PLAN, nodes, remaining })
+        .split('\n')
+        .at(-1);
     assert.equal(text(), 'Nothing changes in the cluster: prox-ops only updates its own records.');
     assert.equal(text(node('w1', 'remove')), 'The VM of w1 will be deleted, which cannot be undone.');
     assert.equal(
@@ -117,6 +120,6 @@ describe('a plan that only prepares something', () => {
       type: 'ClusterRole',
       ops: ['update'],
     };
-    assert.match(planText({ nodes: [], prepare: [role as never], remaining: [] }), /^No node changes\.\n.*ClusterRole/);
+    assert.match(planText({ ...EMPTY_PLAN, prepare: [role as never] }), /^No node changes\.\n.*ClusterRole/);
   });
 });

@@ -11,7 +11,7 @@ import {
   refuseUnconfirmedUpdate,
 } from '../../../../driver/engine/state/usersResources';
 import { FindingCollector } from '../../../../driver/engine/policyPacks/policyFindings';
-import { planFrom, policyRefusal } from '../../../../driver/plan/rollPlan';
+import { EMPTY_PLAN, planFrom, policyRefusal } from '../../../../driver/plan/rollPlan';
 import { linesOf, textReport } from '../../../../driver/policyCheck/text';
 import type { Blocked } from '../../../../driver/run/exit';
 import { vmEffects } from '../../../../driver/plan/vmEffects';
@@ -28,7 +28,7 @@ const REPORT = { blockers: [], warnings: [], replicas: {}, storage: {}, expected
 function planOf(...events: EngineEvent[]) {
   const changes = new ChangeSet();
   for (const event of events) changes.add(event);
-  return planFrom(changes);
+  return { ...EMPTY_PLAN, ...planFrom(changes) };
 }
 
 describe("a plan with resources of the user's own program", () => {

@@ -15,6 +15,7 @@ import { proxOps } from '../runtime/findings/remedy.js';
 import { messageOf } from '../runtime/errors.js';
 import { MEMORY_OF_PROCESS, type UpdateMemory } from './updateMemory.js';
 import { newVm } from '../runtime/findings/destructive.js';
+import { withNext } from '../runtime/words.js';
 
 /*
  * The engine does not repeat the leave steps that an interrupted update has run. By now, the node may hold data again.
@@ -60,7 +61,7 @@ export async function refuseInterrupted(
   const [interrupted] = lease?.inProgress ?? [];
   if (!interrupted) return;
   if (lease?.host !== undefined)
-    throw new Error(`Host ${lease.host} is drained. Next: ${proxOps(`host resume ${lease.host}`)}`);
+    throw new Error(withNext(`Host ${lease.host} is drained.`, proxOps(`host resume ${lease.host}`), ' '));
   throw new Error(
     `The update stops, because the change of ${interrupted.node} was interrupted (last step: ${interrupted.step}).\n` +
       `To check the node again and finish it, run ${proxOps('roll')}`,

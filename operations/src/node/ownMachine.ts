@@ -13,7 +13,7 @@ import type { Clock, NodeTarget } from '../runtime/contract/contract.js';
 import { onError } from '../runtime/errors.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { until } from '../runtime/time/waiting.js';
-import { refusalsAbout } from '../runtime/findings/refusal.js';
+import { refusalsAbout, Refusal, advised } from '../runtime/findings/refusal.js';
 import { aboutNode } from '../runtime/findings/subject.js';
 import type { Step } from '../step/step.js';
 import { readNode } from './cordon.js';
@@ -96,12 +96,13 @@ export async function awaitConfiguredMachine(
   talos: MachineIdentifier,
   clock: Clock = realClock,
 ): Promise<void> {
-  // The engine shows only the message of a hook's error.
-  const next = `Next: find out where ${node.name} is: ${proxOps('status')}`;
-  const onNoAnswer = (why: string): Error =>
-    new Error(`${node.name} was not changed, because its machine does not show its UUID (${why}).\n${next}`);
+  const remedy = `find out where ${node.name} is: ${proxOps('status')}`;
+  const onNoAnswer = (why: string): Error => {
+    const message = `${node.name} was not changed, because its machine does not show its UUID (${why}).`;
+    return refusal('unreachable', { ...aboutNode(node.name), message, remedy }).spelledOut();
+  };
   await awaitProof(talos, node, { seconds: ANSWERS_WITHIN, clock, onNoAnswer }).catch((error: unknown) => {
-    throw error instanceof NotAtItsAddress ? new Error(`${error.message}\n${next}`) : error;
+    throw error instanceof NotAtItsAddress ? new Refusal(...advised(error.findings, remedy)).spelledOut() : error;
   });
 }
 

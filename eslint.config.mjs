@@ -49,6 +49,7 @@ const FLOORS = {
     ['etcd', 'vm'],
     ['storageSteps', 'verify'],
     ['drain'],
+    ['guards'],
     ['lifecycle'],
     ['procedure'],
     ['methods'],
@@ -165,7 +166,7 @@ const NO_LEAKS = LEAKS.map(([name, message]) => ({
 /** These work with credentials that belong to no stack, or are ports themselves. */
 const WITHOUT_STACK = [
   'driver/engine/access/ports.ts',
-  'driver/{cli/commands/inspect,plan/privileges,plan/rules/usedAddresses}.ts',
+  'driver/{cli/commands/inspect,plan/privileges}.ts',
   'driver/features/{adopt/adopt,backup/restore,init/access,inspect/read}.ts',
 ];
 

@@ -11,7 +11,7 @@ import * as pulumi from '@pulumi/pulumi';
 import type * as talos from '@pulumiverse/talos';
 import { noDiskFor, noNewVm } from '../config/nodes/images';
 import { targetOf } from '../config/plan';
-import { etcdOf } from '../config/releases/etcd';
+import { describeNextMachine } from './nextMachine';
 import { taintsOf } from '../config/values/taints';
 import { furtherOptions, vmNeedsOf, nextVmOf, usesFirewall, vmHardware } from '../config/machines/vmHardware';
 import { dependAfter, type Prerequisite, resolved } from './after';
@@ -169,11 +169,8 @@ export class TalosNode extends pulumi.ComponentResource {
 
   /** Undefined unless this is a direct `pulumi up`. The plan of a command judges the same. */
   private get direct(): Omit<NextMachine, 'configuration'> | undefined {
-    const { name, release, nics } = this.args.node;
-    if (Object.keys(runContext()).length > 0) return undefined;
-    const { talos, kubernetes } = release;
-    const etcd = etcdOf(this.args.config, name, talos);
-    return { release: { talos, kubernetes }, etcd, macs: nics.map(({ mac }) => mac) };
+    const { config, node } = this.args;
+    return Object.keys(runContext()).length === 0 ? describeNextMachine(config, node) : undefined;
   }
 
   private createIdentity(): NodeIdentity {

@@ -1,5 +1,5 @@
 import { replacesVm } from '@prox-ops/operations/runtime/contract/nodeChange';
-import type { Preflight } from '@prox-ops/operations/preflight/findProblems';
+import type { Preflight } from '@prox-ops/operations/guards/findProblems';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import type { FindingCode } from '@prox-ops/operations/runtime/findings/findingCodes';
 import { isLoss } from '@prox-ops/operations/runtime/findings/loss';
@@ -12,7 +12,6 @@ import { askPreflight } from './preflightReport';
 import type { PreflightPlan } from './preflightRequest';
 import type { PlannedNode } from './rollPlan';
 import { kubernetesIn, type RolloutContext } from './rolloutContext';
-import { RULES } from './rules/rules';
 
 /** Blockers that guard data, too, but that no name accepts. Each has words that follow "a new VM would lose". */
 const OTHER_LOSSES: Partial<Record<FindingCode, string>> = {
@@ -86,8 +85,7 @@ function replacedIn({ nodes }: PreflightPlan): string[] {
 /** The preflight of a plan, with only the losses that block it. */
 async function trial(stack: Stack, plan: PreflightPlan, context: RolloutContext): Promise<Preflight> {
   const compared = context.machines ? findingsOfPlan(context.config, context.machines, plan.nodes, []) : [];
-  const rules = RULES.filter(({ findsLosses }) => findsLosses);
-  const found = await askPreflight(stack, plan, context, compared, rules);
+  const found = await askPreflight(stack, plan, context, compared, ({ findsLosses }) => findsLosses === true);
   const isLost = (one: Finding): boolean => isLoss(one) || (one.code !== undefined && one.code in OTHER_LOSSES);
   return { ...found, findings: found.findings.filter((one) => one.severity === 'blocker' && isLost(one)) };
 }

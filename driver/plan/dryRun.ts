@@ -1,12 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
-import { TalosError, type Talos } from '@prox-ops/operations/clients/talos';
-import { NotAtItsAddress, writeTo } from '@prox-ops/operations/clients/talosWrites';
-import { ended } from '@prox-ops/operations/runtime/words';
+import type { Talos } from '@prox-ops/operations/clients/talos';
+import {
+  configurationRefusal,
+  refusalOfMachine,
+} from '@prox-ops/operations/preflight/rules/cluster/refusedConfiguration';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { newParts, readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import semver from 'semver';
 import { withoutDecrypted } from '../../config/reading/sops';
-import { redactSecretShapes } from '@prox-ops/operations/runtime/secretShapes';
 import type { StackState } from '../engine/state/state';
 import { Blocked } from '../run/exit';
 import { appliedConfiguration } from './machines/compare';
@@ -39,24 +40,13 @@ export async function dryRun(
     .map(({ node, runs }) => ({ node, behind: semver.minor(release) - semver.minor(runs) }))
     .filter(({ behind }) => behind >= 0)
     .sort((a, b) => a.behind - b.behind || Number(b.node.name === name) - Number(a.node.name === name));
-  for (const { node, behind } of able.slice(0, MOST_ASKED))
-    try {
-      await writeTo({ talos, node }, 'applyConfiguration', configuration, 'dry-run');
-      return { isFinal: behind === 0 };
-    } catch (error) {
-      if (error instanceof NotAtItsAddress) continue;
-      if (!(error instanceof TalosError)) throw error;
-      const [, reason] = /code = InvalidArgument desc = (.*)/s.exec(error.message) ?? [];
-      if (reason !== undefined) return { refusal: withoutDecrypted(redactSecretShapes(reason)), isFinal: behind === 0 };
-    }
+  for (const { node, behind } of able.slice(0, MOST_ASKED)) {
+    const answer = await refusalOfMachine(talos, node, configuration);
+    if (!answer) continue;
+    const { refusal } = answer;
+    return { ...(refusal !== undefined && { refusal: withoutDecrypted(refusal) }), isFinal: behind === 0 };
+  }
   return undefined;
-}
-
-export function configurationRefusal(name: string, reason: string): Record<'message' | 'remedy', string> {
-  return {
-    message: `Talos refuses the next machine configuration of ${name}: ${ended(reason)}`,
-    remedy: `Correct the patches in the stack file: talos.patches, or nodes.${name}.patches.`,
-  };
 }
 
 /**

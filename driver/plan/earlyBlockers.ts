@@ -28,6 +28,6 @@ export async function findEarlyBlockers(
     )
     .map(({ recorded }) => absenceOf(recorded.node, 'drain', recorded.release.talos));
   if (drained.length === 0) return [];
-  const { findings } = await askPreflight(stack, { ...EMPTY_PLAN, nodes: drained }, cluster, [], []);
+  const { findings } = await askPreflight(stack, { ...EMPTY_PLAN, nodes: drained }, cluster, [], () => false);
   return findings.filter(({ severity, topic }) => severity === 'blocker' && OF_EVERY_DRAIN.includes(topic));
 }

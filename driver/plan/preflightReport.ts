@@ -1,10 +1,14 @@
-import { findProblems, type Preflight } from '@prox-ops/operations/preflight/findProblems';
+import { findProblems, type Preflight } from '@prox-ops/operations/guards/findProblems';
 import type { NodeStorage } from '@prox-ops/operations/preflight/rules/storage/nodeStorage';
-import { requestFor, type RuleResult } from '@prox-ops/operations/preflight/rule';
+import type { RuleResult } from '@prox-ops/operations/guards/combine';
+import { type Clients, requestFor, type Rule } from '@prox-ops/operations/guards/rule';
+import { type DriverRuleName, RULES } from '@prox-ops/operations/guards/rules';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import type { ReplicasToMove } from '@prox-ops/operations/storage/backend';
 import type { Stack } from '@pulumi/pulumi/automation';
 import { nextWindow, type NextWindow } from '../../config/releases/windows';
+import { connectKubernetes } from '../engine/access/access';
+import { proxmoxOf } from '../engine/access/clients';
 import { clusterPorts } from '../engine/access/ports';
 import { NODE_READY_TYPE, type StateResource } from '../engine/state/state';
 import type { PlannedBatch } from './batches';
@@ -16,7 +20,7 @@ import { type PreflightPlan, preflightRequest } from './preflightRequest';
 import type { MachineDifference } from './rollPlan';
 import { kubernetesIn, siteIn, type RolloutContext } from './rolloutContext';
 import type { RuleInput } from './rules/ruleInput';
-import { RULES } from './rules/rules';
+import { DRIVER_QUESTIONS } from './rules/rules';
 import { bySeverity } from '../run/publishedFindings';
 
 /** What blocks a rollout or needs attention, and how long it is expected to take. */
@@ -72,7 +76,7 @@ export async function preflightReport(
 }
 
 /**
- * The findings of the rules that send no request, and of these rules of the driver.
+ * The findings of the rules that send no request, and of those among the others that are chosen.
  * @param compared what the comparison of the machines has found.
  */
 export async function askPreflight(
@@ -80,7 +84,7 @@ export async function askPreflight(
   plan: PreflightPlan,
   given: RolloutContext,
   compared: Finding[],
-  rules: typeof RULES = RULES,
+  isChosen: (rule: Rule) => boolean = () => true,
 ): Promise<Preflight> {
   const context = { ...given, controlPlanes: membersOf(plan, given) };
   const { config, state, snapshot, interruptedVms, causes, controlPlanes } = context;
@@ -91,7 +95,8 @@ export async function askPreflight(
   const request = { ...preflightRequest(plan, config), halfReplaced, lastUpgraded };
   const input = { ...context, stack, plan, request, site, live: kubernetesIn(context), compared };
   return findProblems({ ...snapshot, causes }, request, controlPlanes, (holder) => deps.processes.gone(holder), {
-    results: await askRules(rules, input),
+    results: await askRules(isChosen, input),
+    compared,
     interruptedVmIds: interruptedVms.map(({ vm }) => vm.vmId),
     withOldVm: state.halfReplacedNodes().filter((name) => state.ofNode(name).some(isJoin)),
     withWayToOtherHost: (found) => withWayToOtherHost(found, request.changes, state, site),
@@ -110,13 +115,21 @@ async function readLastUpgraded(stack: Stack): Promise<string | undefined> {
   return last && clusterPorts(stack).clock.now() - Date.parse(last.at) < JUST_UPGRADED ? last.node : undefined;
 }
 
-async function askRules(rules: typeof RULES, input: Omit<RuleInput, 'nodes'>): Promise<RuleResult[]> {
+/** Asks the rules that send requests, or need the stack file or the state. */
+async function askRules(isChosen: (rule: Rule) => boolean, input: Omit<RuleInput, 'nodes'>): Promise<RuleResult[]> {
+  const { stack, config, site, live } = input;
+  const clients: Clients = {
+    proxmox: async () => site && (await proxmoxOf(stack, config)),
+    kubernetes: async () => live && [await connectKubernetes(stack, config), live],
+  };
   const results: RuleResult[] = [];
-  for (const rule of rules) {
-    const request = requestFor(rule, input.request);
-    if (!request) continue;
-    const nodes = input.plan.nodes.filter((_, index) => request.changes.includes(input.request.changes[index]!));
-    results.push({ rule, findings: await rule.find({ ...input, request, nodes }) });
+  for (const [name, rule] of Object.entries(RULES)) {
+    const [request, question] = [requestFor(rule, input.request), rule.beforeRun];
+    if (!request || !question || !isChosen(rule)) continue;
+    if (question === 'by the driver') {
+      const nodes = input.plan.nodes.filter((_, index) => request.changes.includes(input.request.changes[index]!));
+      results.push({ rule, findings: await DRIVER_QUESTIONS[name as DriverRuleName]({ ...input, request, nodes }) });
+    } else if ('ask' in question) results.push({ rule, findings: await question.ask(request, clients) });
   }
   return results;
 }

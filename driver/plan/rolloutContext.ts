@@ -1,6 +1,6 @@
 import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
-import { readCluster } from '@prox-ops/operations/preflight/findProblems';
+import { readCluster } from '@prox-ops/operations/preflight/clusterFacts';
 import {
   listsOf,
   withBootProblems,
@@ -25,7 +25,7 @@ import type { StackState } from '../engine/state/state';
 import { Blocked, CommandError } from '../run/exit';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import { type Comparison, type Depth, diagnoseCluster } from './drift/compare';
-import type { TokenAccess } from './privileges';
+import type { TokenAccess } from '@prox-ops/operations/preflight/rules/proxmox/privileges';
 import { backendPorts, clusterPorts } from '../engine/access/ports';
 import { planPorts } from './ports';
 import { hasProxmox } from '../../config/nodes/metal';

@@ -22,7 +22,7 @@ import { ProxmoxTasks } from './world/proxmoxTasks';
 import { stepPortsOf } from './world/stepPorts';
 import type { World } from './world/world';
 
-const { neededPrivileges } = product('build/driver/plan/privileges');
+const { neededPrivileges } = product('build/config/machines/privileges');
 const FILES = [new StackFile({ nodes: [] }), new StackFile({ nodes: ['w1'], method: 'host' })];
 const NEEDED = FILES.flatMap((file) => neededPrivileges(file.read().config));
 const GRANTED: Record<string, Record<string, 1>> = {};

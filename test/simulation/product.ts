@@ -43,7 +43,7 @@ interface Product {
   'build/driver/plan/preflightReport': typeof import('../../driver/plan/preflightReport');
   'build/driver/plan/rolloutContext': typeof import('../../driver/plan/rolloutContext');
   'build/driver/rollout/commands/withoutDrain': typeof import('../../driver/rollout/commands/withoutDrain');
-  'build/driver/plan/privileges': typeof import('../../driver/plan/privileges');
+  'build/config/machines/privileges': typeof import('../../config/machines/privileges');
   'build/config/nodes/vmArguments': typeof import('../../config/nodes/vmArguments');
   'build/config/machines/machinePatches': typeof import('../../config/machines/machinePatches');
   'build/driver/engine/vms/describedVm': typeof import('../../driver/engine/vms/describedVm');

@@ -5,7 +5,12 @@ import { Refusal, findingsOf } from '@prox-ops/operations/runtime/findings/refus
 import { withNext } from '@prox-ops/operations/runtime/words';
 import { outwaitVmLock } from '@prox-ops/operations/clients/proxmox/locks';
 import { waitUntilReleased } from '@prox-ops/operations/vm/memberships';
-import { membershipNeeds, missingPrivileges, privilegesOn, type TokenAccess } from '../../plan/privileges';
+import {
+  membershipNeeds,
+  missingPrivileges,
+  privilegesOn,
+  type TokenAccess,
+} from '@prox-ops/operations/preflight/rules/proxmox/privileges';
 import { Blocked, ExitCode, failAs, CommandError } from '../../run/exit';
 import { findingLines } from '../../show/findings';
 

@@ -1,7 +1,8 @@
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import semver from 'semver';
-import { missingPrivileges, privilegesOn, readTokenAccess } from '../../plan/privileges';
+import { missingPrivileges, privilegesOn } from '@prox-ops/operations/preflight/rules/proxmox/privileges';
+import { readTokenAccess } from '../../plan/privileges';
 import { findingLines } from '../../show/findings';
 import { Blocked } from '../../run/exit';
 

@@ -1,6 +1,6 @@
 import { admissionFindings } from '@prox-ops/operations/preflight/rules/pods/admission';
 import { costsOf, lostBy, type Costs, type PredictedOutage } from '@prox-ops/operations/preflight/costs';
-import { findProblems } from '@prox-ops/operations/preflight/findProblems';
+import { findProblems } from '@prox-ops/operations/guards/findProblems';
 import { systemsOf, type NodeStorage } from '@prox-ops/operations/preflight/rules/storage/nodeStorage';
 import { namedUpgrader } from '@prox-ops/operations/preflight/rules/versions/otherUpgraders';
 import type { NodeChange, PreflightRequest } from '@prox-ops/operations/preflight/request';

@@ -12,7 +12,7 @@ import { linstorTransport, type Session } from '@prox-ops/operations/clients/ses
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
 import { isBroken } from '@prox-ops/operations/cluster/nodes';
-import { readCluster } from '@prox-ops/operations/preflight/findProblems';
+import { readCluster } from '@prox-ops/operations/preflight/clusterFacts';
 import type { KubernetesState, ClusterSnapshot } from '@prox-ops/operations/preflight/snapshot';
 import type { Clock, ClusterAccess, Settings } from '@prox-ops/operations/runtime/contract/contract';
 import { DEFAULT_SETTINGS } from '@prox-ops/operations/runtime/contract/settings';

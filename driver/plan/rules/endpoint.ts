@@ -1,12 +1,12 @@
 import type { NodeChange } from '@prox-ops/operations/preflight/request';
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findings/finding';
-import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { lostEndpoint } from '@prox-ops/operations/preflight/rules/cluster/endpoint';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { hostOf } from '../../../config/values/ip';
 import { ipv6Of } from '../../../config/nodes/nodeAddresses';
 import type { StackConfig } from '../../../config/schema';
 
-const { blocker, warning } = findingsAbout('node');
+const { warning } = findingsAbout('node');
 
 type Change = Pick<NodeChange, 'name' | 'role' | 'address' | 'vmAddress'> & Partial<Pick<NodeChange, 'action'>>;
 
@@ -22,19 +22,10 @@ export function endpointFindings(
     return endpoint === undefined ? vip === undefined : [vmAddress, ipv6].includes(hostOf(endpoint));
   });
   if (!change) return [];
-  const { name: node, address, vmAddress } = change;
+  const { name: node, address, vmAddress = '' } = change;
   const about = { node, object: `endpoint ${vmAddress}` };
   // The other nodes get their new configuration only after the last replacement.
-  if (address !== vmAddress)
-    return [
-      blocker('endpoint-lost', {
-        ...about,
-        message: `The other nodes would lose the Kubernetes API, because they reach it at ${vmAddress}, and ${node} ${address === undefined ? 'leaves' : `moves to ${address}`}.`,
-        next: person(
-          `Undo this change, set cluster.vip or another cluster.endpoint, and run: ${proxOps('up')}\nThen repeat the change.`,
-        ),
-      }),
-    ];
+  if (address !== vmAddress) return [lostEndpoint(node, vmAddress, address)];
   // The only control plane has its own warning.
   if (Object.values(nodes).filter(({ role }) => role === 'controlplane').length === 1) return [];
   return [

@@ -1,9 +1,7 @@
 import { TABLE } from '@prox-ops/operations/methods/settings/table';
-import { findingsAbout, type Finding } from '@prox-ops/operations/runtime/findings/finding';
-import { named } from '@prox-ops/operations/runtime/words';
-import { person } from '@prox-ops/operations/runtime/findings/ways';
+import { volumesInUse } from '@prox-ops/operations/preflight/rules/storage/volumesInUse';
+import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import type { StorageSystem } from '@prox-ops/operations/storage/backend';
-import { isOnDataDisk } from '@prox-ops/operations/storage/dataDisk';
 import { differencesOfKind } from '../../../config/planner/differences';
 import type { PlannedNode } from '../rollPlan';
 
@@ -12,22 +10,14 @@ export function removedVolumes(
   planned: Pick<PlannedNode, 'name' | 'differences'>[],
   systems: StorageSystem[],
 ): Finding[] {
-  return planned.flatMap(({ name: node, differences }) =>
-    differencesOfKind(differences, 'setting')
-      .filter(({ because }) => because === TABLE.removedMount.because)
-      .flatMap(({ name: object }) => {
-        const path = `/var/mnt/${object.split(' ')[1] ?? ''}`;
-        const copies = systems.flatMap((system) => system.copies(node));
-        const inside = copies.filter(
-          ({ place }) => typeof place === 'object' && isOnDataDisk(place, { paths: [path] }),
-        );
-        if (inside.length === 0) return [];
-        return findingsAbout('node').blocker('volume-in-use', {
-          node,
-          object,
-          message: `Pods on ${node} would lack the data of ${named(inside.map(({ volume }) => volume))}, because the stack file removes the ${object}, and Talos then unmounts ${path}.`,
-          next: person('Put that document back into the stack file, or move or delete these volumes first.'),
-        });
-      }),
-  );
+  return planned.flatMap(({ name, differences }) => {
+    const removed = differencesOfKind(differences, 'setting').filter(
+      ({ because }) => because === TABLE.removedMount.because,
+    );
+    return volumesInUse(
+      name,
+      removed.map((one) => one.name),
+      systems,
+    );
+  });
 }

@@ -7,7 +7,7 @@ import type { PreflightPlan } from '../preflightRequest';
 import type { PlannedNode } from '../rollPlan';
 import type { RolloutContext } from '../rolloutContext';
 
-/** What each rule of `rules.ts` gets. */
+/** What each question of `rules.ts` gets. */
 export interface RuleInput extends RolloutContext {
   stack: Stack;
   plan: PreflightPlan;

@@ -6,7 +6,9 @@ import { withNext } from '@prox-ops/operations/runtime/words';
 import { hasProxmox } from '../../../config/nodes/metal';
 import type { StackConfig } from '../../../config/schema';
 import { Blocked, type CommandError } from '../../run/exit';
-import { missingPrivileges, neededPrivileges, readTokenAccess } from '../privileges';
+import { missingPrivileges } from '@prox-ops/operations/preflight/rules/proxmox/privileges';
+import { neededPrivileges } from '../../../config/machines/privileges';
+import { readTokenAccess } from '../privileges';
 
 /** Asks Proxmox which privileges the API token lacks. @throws Blocked if Proxmox does not say. */
 export async function tokenFindings(token: string, config: StackConfig): Promise<Finding[]> {

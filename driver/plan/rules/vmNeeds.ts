@@ -1,7 +1,4 @@
-import { namesSdnSet, readFirewall } from '@prox-ops/operations/clients/proxmox/firewall';
 import { type ProxmoxSite, strangerAt } from '@prox-ops/operations/clients/proxmox/inventory';
-import type { Memberships } from '@prox-ops/operations/clients/proxmox/memberships';
-import type { Reader } from '@prox-ops/operations/clients/proxmox/reads';
 import { isUnbuilt, waitsForCluster } from '@prox-ops/operations/runtime/contract/nodeChange';
 import type { NodeChange } from '@prox-ops/operations/preflight/request';
 import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
@@ -10,18 +7,21 @@ import { hasTemplate, templateDiskFindings } from '@prox-ops/operations/prefligh
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findings/finding';
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { ended } from '@prox-ops/operations/runtime/words';
-import { withoutTarget } from '@prox-ops/operations/vm/memberships';
 import { usesFirewall } from '../../../config/machines/vmHardware';
-import { type NodePlan, planCluster } from '../../../config/plan';
+import { planCluster } from '../../../config/plan';
 import { guestAddresses } from './guestAddresses';
-import { lostAccess, membershipNeeds, missingPrivileges, type NeededPrivilege, privilegesOn } from '../privileges';
+import {
+  firewallNeeds,
+  membershipFindings,
+  missingPrivileges,
+} from '@prox-ops/operations/preflight/rules/proxmox/privileges';
 import type { RuleInput } from './ruleInput';
-import { usedAddresses } from './usedAddresses';
+import { usedAddresses } from '@prox-ops/operations/preflight/rules/cluster/usedAddresses';
 import { proxmoxOf } from '../../engine/access/clients';
 
 /* What creating and deleting VMs needs of Proxmox and the network. */
 
-const { blocker, warning } = findingsAbout('proxmox');
+const { warning } = findingsAbout('proxmox');
 
 /** Before a first build, the host that does not answer may have none of the nodes. */
 export function uncheckedHosts({ snapshot }: RuleInput): Finding[] {
@@ -51,20 +51,6 @@ export function withoutTakenIds(changes: NodeChange[], site: ProxmoxSite | undef
   return changes.filter(({ vmId }) => !strangerAt(site, vmId));
 }
 
-/** Whether the token can delete these VMs, and give their successors the same memberships. */
-export function vmAccessFindings({ request, token, site }: RuleInput): Finding[] {
-  if (!token) return [];
-  const changes = withoutTakenIds(request.changes, site);
-  const needed = changes.flatMap(({ vmId }) => membershipNeeds(vmId, token.memberships.get(vmId) ?? {}, token.version));
-  return [
-    ...missingPrivileges(token, needed),
-    ...changes.filter(({ action }) => action !== 'remove').flatMap((node) => lostAccess(token, node)),
-    ...changes.flatMap(({ name, vmId }) =>
-      site ? offlineTargets(name, vmId, token.memberships.get(vmId) ?? {}, site.hosts) : [],
-    ),
-  ];
-}
-
 export async function backupJobFindings({ stack, request, config }: RuleInput): Promise<Finding[]> {
   const found = request.changes.map(async ({ name: node, vmId, nextVmId }) => {
     if (nextVmId === undefined) return [];
@@ -81,20 +67,6 @@ export async function backupJobFindings({ stack, request, config }: RuleInput): 
   return (await Promise.all(found)).flat();
 }
 
-/** A node that is already out of service must return, so only its steps ask about it. */
-export async function deletedVmFindings({ stack, request, config, token, live, site }: RuleInput): Promise<Finding[]> {
-  const deleted = withoutTakenIds(request.changes, site)
-    .filter(({ name }) => !live?.lease?.inProgress.some(({ node }) => node === name))
-    .map(({ name, vmId, hardware }) => ({ name, vmId, storages: hardware.disks.map(({ storage }) => storage) }));
-  if (!token || !live || deleted.length === 0) return [];
-  const proxmox = await proxmoxOf(stack, config);
-  const replaced = planCluster(config).nodes.filter((node) => deleted.some(({ name }) => name === node.name));
-  return [
-    ...((await cephBeforeDelete(proxmox, deleted, request.settings).catch(ignoreProxmoxError)) ?? []),
-    ...missingPrivileges(token, await firewallNeeds(proxmox.writer, replaced)),
-  ];
-}
-
 /** A template that is missing, or that the run creates, has its own rules. */
 export async function templateDisks({ stack, config, site, request }: RuleInput): Promise<Finding[]> {
   if (!site) return [];
@@ -107,31 +79,33 @@ export async function templateDisks({ stack, config, site, request }: RuleInput)
   return (await Promise.all(found)).flat();
 }
 
-/** Proxmox creates a rule with an IP set of SDN only for a token that may read SDN. */
-export async function firewallNeeds(api: Reader, replaced: NodePlan[]): Promise<NeededPrivilege[]> {
-  const needsSdn = async (vm: NodePlan): Promise<boolean> => {
-    const firewall = await readFirewall(api, vm);
-    return firewall !== undefined && namesSdnSet(api, vm, firewall);
-  };
-  const found = await Promise.all(replaced.filter(usesFirewall).map((vm) => needsSdn(vm).catch(ignoreProxmoxError)));
-  return found.includes(true) ? privilegesOn('/sdn', 'SDN.Audit') : [];
+export function vmAccessFindings({ request, token, site }: RuleInput): Finding[] {
+  return token ? membershipFindings(token, withoutTakenIds(request.changes, site), site) : [];
 }
 
-/** A replicated VM is deleted only after Proxmox has deleted its copies, for which it needs the target host. */
-export function offlineTargets(
-  node: string,
-  vmId: number,
-  { replication = [] }: Memberships,
-  hosts: ProxmoxSite['hosts'],
-): Finding[] {
-  return replication
-    .filter(({ target }) => !hosts.some(({ name, online }) => name === target && online))
-    .map(({ id, target }) =>
-      blocker('replication-target-offline', {
-        node,
-        object: `replication job ${id}`,
-        message: `The VM of ${node} cannot be deleted while ${target} is offline, because Proxmox must first delete the disks of the replication job ${id} there.`,
-        next: person(`Start ${target}. ${withoutTarget(vmId)}`),
-      }),
-    );
+/** A node that is already out of service must return, so only its steps ask about it. */
+function deletedInService({ request, token, live, site }: RuleInput): NodeChange[] {
+  if (!token || !live) return [];
+  return withoutTakenIds(request.changes, site).filter(
+    ({ name }) => !live.lease?.inProgress.some(({ node }) => node === name),
+  );
+}
+
+export async function cephFindings(input: RuleInput): Promise<Finding[]> {
+  const deleted = deletedInService(input).map(({ name, vmId, hardware }) => ({
+    name,
+    vmId,
+    storages: hardware.disks.map(({ storage }) => storage),
+  }));
+  if (deleted.length === 0) return [];
+  const proxmox = await proxmoxOf(input.stack, input.config);
+  return (await cephBeforeDelete(proxmox, deleted, input.request.settings).catch(ignoreProxmoxError)) ?? [];
+}
+
+export async function firewallFindings(input: RuleInput): Promise<Finding[]> {
+  const { stack, config, token } = input;
+  const deleted = deletedInService(input).map(({ name }) => name);
+  const replaced = planCluster(config).nodes.filter((node) => deleted.includes(node.name) && usesFirewall(node));
+  if (!token || replaced.length === 0) return [];
+  return missingPrivileges(token, await firewallNeeds((await proxmoxOf(stack, config)).writer, replaced));
 }

@@ -4,7 +4,7 @@ import type { StackConfig } from '../../../config/schema';
 import { preflightReport, type PreflightReport } from '../../plan/preflightReport';
 import type { PreflightPlan } from '../../plan/preflightRequest';
 import type { RolloutContext } from '../../plan/rolloutContext';
-import { type BuildCommand, RULES } from '../../plan/rules/rules';
+import { BEFORE_PREVIEW, type BuildCommand } from '../../plan/rules/rules';
 import { tokenFindings } from '../../plan/rules/token';
 import { waitingFor } from '../../run/activity';
 import { Blocked } from '../../run/exit';
@@ -52,10 +52,7 @@ export async function requirePreflight(
 
 /** Asks the rules that need no plan. @throws Blocked with the blockers of the first one that has any. */
 export async function refuseBeforePreview(command: BuildCommand, view: StackView<Stack>): Promise<void> {
-  for (const { beforePreview } of RULES) {
-    if (!beforePreview?.commands.includes(command)) continue;
-    refuse(bySeverity(await beforePreview.find(view)).blockers);
-  }
+  for (const find of BEFORE_PREVIEW[command]) refuse(bySeverity(await find(view)).blockers);
 }
 
 /** For a command that checks a token, and has no run. @throws Blocked with every privilege that the token lacks. */

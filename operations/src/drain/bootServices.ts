@@ -1,4 +1,4 @@
-import type { Pod } from '../clients/kubernetesObjects.js';
+import { holds, type Pod } from '../clients/kubernetesObjects.js';
 import { isServing } from '../clients/podLife.js';
 import { readExposed } from '../clients/services.js';
 import { judgePod } from '../workloads/podFilters.js';
@@ -22,7 +22,7 @@ import { expectWithin, type Step } from '../step/step.js';
 import type { BootNeed } from '../runtime/contract/contract.js';
 import { ClusterView } from '../cluster/view.js';
 import { tryRead } from '../runtime/read.js';
-import { effectsOf, isDrained } from '../runtime/contract/nodeChange.js';
+import { effectsOf, isDrained, nextVmOf } from '../runtime/contract/nodeChange.js';
 
 const refusal = refusalsAbout('reachability');
 
@@ -83,8 +83,12 @@ export async function waitForBootServices(step: Step): Promise<void> {
 
 /** The needs of the node's next boot that have no server outside the cluster. */
 async function servedByCluster({ node, settings, ctx }: Step, view: ClusterView): Promise<OwnNeed[]> {
+  const described = nextVmOf(ctx.change)?.machine?.bootNeeds;
+  // A direct `pulumi up` must be able to replace a node that is down.
+  const own = described && (await view.node(node.name));
+  const current = own && holds(own, 'Ready') ? { ...settings, bootNeeds: described } : settings;
   // Only the plan knows whether a machine that keeps its disk needs other images.
-  const needs = bootNeedsOf(node.name, settings, effectsOf(ctx.change).vm === 'kept').filter(
+  const needs = bootNeedsOf(node.name, current, effectsOf(ctx.change).vm === 'kept').filter(
     ({ hasFallback }) => !hasFallback,
   );
   if (needs.length === 0 || !isDrained(ctx.change)) return [];

@@ -19,7 +19,7 @@ import { otherControlPlanes, saveForNextVm } from '../etcd/onlyControlPlane.js';
 import { plannedVmOrFreeId, refuseOtherMachine } from '../vm/plannedVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
 import { refuseWeakCeph } from '../preflight/rules/storage/hostCeph.js';
-import { refuseImpossibleVm } from './possibleVm.js';
+import { refuseImpossibleVm } from '../guards/possibleVm.js';
 import { sortPods } from '../workloads/podFilters.js';
 import { trustedStorage } from '../storageSteps/stepStorage.js';
 import { assertEvacuated, refuseLastCopies } from '../storageSteps/storageGuard.js';

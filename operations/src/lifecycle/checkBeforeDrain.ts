@@ -11,9 +11,14 @@ import { prepareAbsence } from '../storageSteps/keptStorage.js';
 import { announceNextId } from '../vm/otherId.js';
 import { plannedVmOrFreeId } from '../vm/plannedVm.js';
 import { waitForVmLock } from '../vm/vmLock.js';
-import { type LeavingNode, NODE_RULES } from './nodeRules.js';
+import { askBeforeNode } from '../guards/beforeNode.js';
+import type { LeavingNode } from '../guards/rule.js';
+import { storageIn } from '../storageSteps/stepStorage.js';
 import { ClusterView } from '../cluster/view.js';
 import { isDrained } from '../runtime/contract/nodeChange.js';
+
+/** Seconds for a storage system to answer. Short, because no drain has moved its controller yet. */
+const STORAGE_ANSWERS = 10;
 
 /**
  * The first step of a node: waits for what passes, asks the rules, and records what must be true again after its return.
@@ -29,13 +34,13 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
 
   const view = ClusterView.of(step);
   const leaving: LeavingNode = {
-    ctx,
     lease,
     hasVm: await plannedVmOrFreeId(step),
     view,
     health: once(() => healthBeforeDrain(checkContextOf(step), view, failedFlux)),
+    storage: once(() => storageIn(step, view, STORAGE_ANSWERS)),
   };
-  for (const rule of NODE_RULES) if (rule.beforeNode(leaving)) await rule.refuse(step, leaving);
+  await askBeforeNode(step, leaving);
 
   await announceNextId(step);
   await prepareAbsence(step, lease.wasInService);

@@ -12,7 +12,7 @@ import {
   type LifecycleDiff,
   UNKNOWN,
 } from './diff.js';
-import { refuseNewNode } from './directUpdate.js';
+import { refuseNewNode } from '../guards/directUpdate.js';
 import { refuseDeletedVm, refuseInterrupted, refuseUnreadLease } from './interrupted.js';
 import { join, leave, removeNode, taint } from './steps.js';
 import { MEMORY_OF_PROCESS, type UpdateMemory } from './updateMemory.js';

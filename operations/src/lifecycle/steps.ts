@@ -16,7 +16,7 @@ import { evacuateNode } from '../systems/linstor/steps/evacuate.js';
 import { Downloads } from '../node/downloads.js';
 import { joinReady } from './waitUntilReady.js';
 import { fileSnapshot, isSavedAndDeleted, restoreSavedEtcd } from '../etcd/onlyControlPlane.js';
-import { refuseImpossibleVm } from './possibleVm.js';
+import { refuseImpossibleVm } from '../guards/possibleVm.js';
 import { wayPastBrokenNodes } from './brokenOthers.js';
 import { checkBeforeDelete } from './checkBeforeDelete.js';
 import { restoreFirewallFirst, restoreMemberships } from '../vm/memberships.js';

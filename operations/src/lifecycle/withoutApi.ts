@@ -1,6 +1,6 @@
 import { rename } from 'node:fs/promises';
 import { isOnlyMember, memberOf, readEtcd } from '../cluster/etcdView.js';
-import { refuseImpossibleVm } from './possibleVm.js';
+import { refuseImpossibleVm } from '../guards/possibleVm.js';
 import { checkDataDisk, saveDataDisk } from '../storageSteps/dataDisks.js';
 import { isOnlyControlPlane, snapshotForNextVm } from '../etcd/onlyControlPlane.js';
 import { takeEtcdSnapshot } from '../etcd/snapshot.js';

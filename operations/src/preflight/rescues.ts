@@ -6,11 +6,20 @@ import { person, withText } from '../runtime/findings/ways.js';
 import { waitsForCluster } from '../runtime/contract/nodeChange.js';
 import { isHeld } from './rules/cluster/lease.js';
 import type { NodeChange, PreflightCommand, PreflightRequest } from './request.js';
-import type { RuleResult } from './rule.js';
 import type { ClusterSnapshot } from './snapshot.js';
 
+/**
+ * A run that must be able to start on a broken cluster, because it may be what repairs it.
+ * - `up`, `rollback`: these commands. For example, a bad patch has stopped the API server, and `up` applies the corrected one.
+ * - `unfinished run`: an earlier run has left a node out of service. For example, a health check fails because that node is
+ *   cordoned, and only a run can return it to service.
+ * - `unfinished node`: the same run, but only for the findings about that node. The findings about other nodes still block.
+ * - `ended drain`: that node no longer runs. A budget cannot block its drain, and its steps guard its data, so it gets no warning either.
+ */
+export type Rescue = 'up' | 'rollback' | 'unfinished run' | 'unfinished node' | 'ended drain';
+
 /** What decides whether a run is a `Rescue`. */
-export interface RescueFacts {
+interface RescueFacts {
   command: PreflightCommand;
   /** It continues the work of another run. */
   isResumed: boolean;
@@ -50,14 +59,17 @@ export function isRunning({ name, vmId, metal }: NodeChange, { proxmox, kubernet
 
 /** The findings of a rule, with warnings in place of the blockers that its row lets this run pass. */
 export function afterRescues(
-  { rule, findings }: RuleResult,
-  { command, isResumed, unfinished }: RescueFacts,
+  findings: Finding[],
+  passedBy: Rescue[],
+  { command, isResumed, unfinished, pastDrain }: RescueFacts,
 ): Finding[] {
-  const isPassedByCommand = rule.passedBy.some((rescue) => rescue === command);
-  const isPassedByRun = isResumed && rule.passedBy.includes('unfinished run');
-  return findings.map((finding) => {
+  const isPassedByCommand = passedBy.some((rescue) => rescue === command);
+  const isPassedByRun = isResumed && passedBy.includes('unfinished run');
+  return findings.flatMap((finding) => {
+    const { node = '', severity } = finding;
+    if (severity === 'blocker' && passedBy.includes('ended drain') && pastDrain.includes(node)) return [];
     if (isPassedByCommand) return asWarning(finding, `The preflight lets ${command} pass, because it may be the cure.`);
-    const isPassedByNode = rule.passedBy.includes('unfinished node') && unfinished.includes(finding.node ?? '');
+    const isPassedByNode = passedBy.includes('unfinished node') && unfinished.includes(node);
     return isPassedByRun || isPassedByNode ? asWarning(finding) : finding;
   });
 }

@@ -23,6 +23,7 @@ import { until, type WaitRequest, type WaitTimeout, type Watcher } from '../runt
 import { ended } from '../runtime/words.js';
 import type { CustodyKind } from '../runtime/contract/diskTerms.js';
 import { nextVmOf } from '../runtime/contract/nodeChange.js';
+import type { SignOfUse } from '../clients/neighbours.js';
 
 const refusal = refusalsAbout('node');
 
@@ -35,6 +36,8 @@ export interface StepDeps {
   talos: (access: LifecycleInputs['access']) => EtcdRecoverer;
   /** Absent: `keepSnapshot` of etcd/snapshot.ts, which writes a file. */
   keepSnapshot?: (talos: Session['talos'], address: string) => Promise<string>;
+  /** Absent: `signOfUse` of clients/neighbours.ts, which asks the network. */
+  signOfUse?: (address: string) => Promise<SignOfUse | undefined>;
   processes: Processes;
   /** Whether the user has pressed Ctrl-C in this run. Also for steps that must not just end then. */
   isStopping?: (runId: string) => boolean;

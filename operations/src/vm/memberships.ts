@@ -14,6 +14,7 @@ import { plannedVm } from './plannedVm.js';
 import { retry } from '../runtime/time/retry.js';
 import { refusalsAbout } from '../runtime/findings/refusal.js';
 import { aboutVm } from '../runtime/findings/subject.js';
+import { withoutTarget } from '../preflight/rules/proxmox/privileges.js';
 
 /** Seconds. The HA manager reads its configuration every 10 s. */
 const HA_LETS_GO = 120;
@@ -87,11 +88,6 @@ export async function waitUntilReleased(
   };
   const next = `find out why on the host of the VM: pvesr status\n${withoutTarget(vmId)}`;
   if (replication) await wait(REPLICATION_ENDS, next, areDeleted);
-}
-
-/** What to do about a replication job whose copies Proxmox cannot delete. */
-export function withoutTarget(vmId: number): string {
-  return `If the target host never returns, remove the job: pvesr delete ${vmId}-NUMBER --force`;
 }
 
 /** Call when the node is back in service, in this run or a later one. */

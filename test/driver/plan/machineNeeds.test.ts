@@ -3,7 +3,7 @@ import { validate } from '../../../config/validate';
 import { endpointFindings } from '../../../driver/plan/rules/endpoint';
 import { EMPTY_PLAN, type PlannedNode } from '../../../driver/plan/rollPlan';
 import { preflightRequest } from '../../../driver/plan/preflightRequest';
-import { neededPrivileges } from '../../../driver/plan/privileges';
+import { neededPrivileges } from '../../../config/machines/privileges';
 import { readSite } from '../../../operations/src/clients/proxmox/inventory';
 import { missingDevices } from '../../../operations/src/preflight/rules/proxmox/hostDevices';
 import { twoHosts } from '../../support/two-hosts';

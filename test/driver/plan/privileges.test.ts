@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { offlineTargets } from '../../../driver/plan/rules/vmNeeds';
-import { lostAccess, membershipNeeds, missingPrivileges, neededPrivileges } from '../../../driver/plan/privileges';
+import { offlineTargets } from '../../../operations/src/preflight/rules/proxmox/privileges';
+import {
+  lostAccess,
+  membershipNeeds,
+  missingPrivileges,
+} from '../../../operations/src/preflight/rules/proxmox/privileges';
+import { neededPrivileges } from '../../../config/machines/privileges';
 import { CREATE_TOKEN } from '../../../driver/features/init/checks';
 import { readStackFile } from '../../../driver/stack/stackFile';
 import { Access } from '../../../lab/proxmox/access/access';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { guestAddresses } from '../../../driver/plan/rules/guestAddresses';
-import { usedAddresses } from '../../../driver/plan/rules/usedAddresses';
+import { usedAddresses } from '../../../operations/src/preflight/rules/cluster/usedAddresses';
 import { signOfUse, type SignOfUse } from '../../../operations/src/clients/neighbours';
 import { ProxmoxError } from '@prox-ops/operations/clients/proxmox/request';
 import type { ConnectionResult } from '../../../operations/src/clients/tcp';
@@ -11,7 +11,7 @@ const VIP = '192.168.1.10';
 const noArp = async (): Promise<Map<string, string>> => new Map();
 const delay = (): Promise<void> => Promise.resolve();
 
-describe('driver/plan/rules/usedAddresses', () => {
+describe('operations/src/preflight/rules/cluster/usedAddresses', () => {
   const added = { name: 'w4', action: 'add', address: '192.168.1.20' } as const;
   const found = async (open: number[], change: Change = added, at: string = added.address, vip?: string) => {
     const connect = async (address: string, port: number): Promise<ConnectionResult> =>

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { NodeAction } from '../../../operations/src/runtime/contract/nodeChange';
 import { nextBatch } from '../../../operations/src/preflight/batches/batches';
-import { findProblems } from '../../../operations/src/preflight/findProblems';
+import { findProblems } from '../../../operations/src/guards/findProblems';
 import { DEFAULT_SETTINGS } from '../../../operations/src/runtime/contract/settings';
 import { change, cluster, codes, CONTROL_PLANES, snapshotOf } from '../support/preflight';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { findProblems } from '../../../operations/src/preflight/findProblems';
+import { findProblems } from '../../../operations/src/guards/findProblems';
 import { listsOf, takeClusterSnapshot } from '../../../operations/src/preflight/snapshot';
 import type { BlockerCode } from '../../../operations/src/runtime/findings/findingCodes';
 import { LivedIn } from '../storage/livedIn';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { onlyOn } from '../storage/world';
 import { DEFAULT_SETTINGS } from '../../../operations/src/runtime/contract/settings';
-import { findProblems } from '../../../operations/src/preflight/findProblems';
+import { findProblems } from '../../../operations/src/guards/findProblems';
 import type { Finding } from '../../../operations/src/runtime/findings/finding';
 import { valueOf } from '../../../operations/src/runtime/read';
 import {
@@ -324,9 +324,7 @@ describe('preflight of a rollout', () => {
     };
     const request = { changes: [change(world, 'w1', { vmHost: 'pve2' })], prepare: [], settings: DEFAULT_SETTINGS };
     const { findings } = findProblems(await snapshotOf(world), request, CONTROL_PLANES, undefined, {
-      results: [{ rule: { concerns: 'every run', passedBy: [], find: undefined }, findings: [migration] }],
-      interruptedVmIds: [],
-      withWayToOtherHost: (found) => found,
+      compared: [migration],
     });
     assertBlocks(findings, 'host-unavailable', 'Migrated.', 'Keep it.', 'Switch that host on');
   });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { healthBeforeDrain } from '../../../operations/src/checks/healthBeforeDrain';
-import { findProblems } from '../../../operations/src/preflight/findProblems';
+import { findProblems } from '../../../operations/src/guards/findProblems';
 import type { NodeChange } from '../../../operations/src/preflight/request';
 import { join } from '../../../operations/src/lifecycle/steps';
 import { leave } from '../../../operations/src/migrations/storedProviders';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { findProblems } from '../../../operations/src/preflight/findProblems';
+import { findProblems } from '../../../operations/src/guards/findProblems';
 import type { NodeChange, PreflightRequest } from '../../../operations/src/preflight/request';
 import { DEFAULT_SETTINGS } from '../../../operations/src/runtime/contract/settings';
 import { nodesOfHost } from '../../../operations/src/preflight/rules/cluster/host';

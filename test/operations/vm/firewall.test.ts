@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { firewallNeeds } from '../../../driver/plan/rules/vmNeeds';
+import { firewallNeeds } from '../../../operations/src/preflight/rules/proxmox/privileges';
 import type { NodePlan } from '../../../config/plan';
 import type { Firewall } from '../../../operations/src/clients/proxmox/firewall';
 import { join } from '../../../operations/src/lifecycle/steps';

@@ -23,6 +23,14 @@ describe('the Proxmox settings of a VM (HA, replication, pool, access)', () => {
   beforeEach(() => {
     world = new World();
     memberships().of.set(8011, SAVED);
+    const { answers, datacenter } = world.proxmox;
+    datacenter.hosts.push(...['pve2', 'pve3'].map((name) => ({ name, online: true })));
+    answers.set('/version', { version: '9.0.1' });
+    answers.set('/access/permissions', {
+      '/': { 'Sys.Console': 1 },
+      '/pool': { 'Pool.Allocate': 1 },
+      '/vms': { 'VM.Replicate': 1 },
+    });
   });
 
   it('are restored on the next VM with the same id, also by another run', async () => {

@@ -3,7 +3,7 @@ import { writeTo } from '../../clients/talosWrites.js';
 import { isOnlyControlPlane } from '../../etcd/onlyControlPlane.js';
 import { checkBeforeStop } from '../inPlace/beforeStop.js';
 import { plannedRebootMode, rebootMachine, whileTalosIsUnreachable } from '../../node/reboots.js';
-import { refuseClosedGate, refuseUnstartableVm } from '../../lifecycle/possibleVm.js';
+import { refuseClosedGate, refuseUnstartableVm } from '../../guards/possibleVm.js';
 import { requireLease } from '../../lease/rolloutLease.js';
 import { expectWithin, type Step } from '../../step/step.js';
 import { powerOff, powerOn } from '../../vm/machinePower.js';

@@ -1,6 +1,6 @@
 import { TalosError } from '../../clients/talos.js';
 import { ownRecord, readRolloutLease } from '../../lease/rolloutLease.js';
-import { checkDirectUpdate } from '../../lifecycle/directUpdate.js';
+import { checkDirectUpdate } from '../../guards/directUpdate.js';
 import { onError } from '../../runtime/errors.js';
 import { Refusal, findingsOf } from '../../runtime/findings/refusal.js';
 import type { NextMachine, StepContext } from '../../runtime/contract/contract.js';

@@ -4,7 +4,7 @@ import { holds } from '../../clients/kubernetesObjects.js';
 import { writeTo } from '../../clients/talosWrites.js';
 import { readNode } from '../../node/cordon.js';
 import { renewDnsPods } from '../../drain/stayingPods.js';
-import { refuseUnstartableVm } from '../../lifecycle/possibleVm.js';
+import { refuseUnstartableVm } from '../../guards/possibleVm.js';
 import { checkBeforeStop } from '../inPlace/beforeStop.js';
 import type { NodeSteps } from '../../lifecycle/nodeSteps.js';
 import { startKeptVm } from '../../lifecycle/stoppedVm.js';

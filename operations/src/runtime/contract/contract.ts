@@ -132,7 +132,7 @@ export interface Settings {
    * controller's pod. Absent: the default.
    */
   linstorReachTimeout?: number;
-  /** Only a run of prox-ops has them. They are not stored, because the next boot follows the current stack file. */
+  /** Only a run has them here, and a direct `pulumi up` in `NextMachine`. They follow the current stack file, so they are not stored. */
   bootNeeds?: BootNeed[];
 }
 
@@ -253,6 +253,21 @@ export interface NextMachine {
   configuration: string;
   /** In the order of the NICs. */
   macs: string[];
+  /** MiB */
+  memory: number;
+  zone?: string | undefined;
+  bootNeeds: BootNeed[];
+  /** What the API token needs to create its VM. */
+  privileges: NeededPrivilege[];
+  usesFirewall: boolean;
+  /** What Talos accepts, and what is then certain to fail on the machine. */
+  failures: { path: string; message: string; remedy: string; needsNewDisk: boolean }[];
+}
+
+/** A privilege of Proxmox that a run needs, and the path for it. */
+export interface NeededPrivilege {
+  path: string;
+  privilege: string;
 }
 
 /** What the next VM of a node names in Proxmox, besides its devices. */

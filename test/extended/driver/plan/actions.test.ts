@@ -5,7 +5,7 @@ import { handOver, protectDisk, refuseDetachedDisks } from '@prox-ops/operations
 import { provideDataDisk } from '@prox-ops/operations/dataDisk/provide';
 import { causesOf } from '@prox-ops/operations/diagnosis/causes';
 import type { Api } from '@prox-ops/operations/dataDisk/holder';
-import { refuseImpossibleVm } from '@prox-ops/operations/lifecycle/possibleVm';
+import { refuseImpossibleVm } from '@prox-ops/operations/guards/possibleVm';
 import type { WayOut } from '@prox-ops/operations/runtime/findings/finding';
 import type { Step } from '@prox-ops/operations/step/step';
 import { saveDataDisk } from '@prox-ops/operations/storageSteps/dataDisks';

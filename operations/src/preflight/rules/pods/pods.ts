@@ -89,7 +89,7 @@ export function whyPending([pod]: Pod[], { emptied, together }: Drain): string {
 export function podFindings(
   drain: Drain,
   state: KubernetesState,
-  { changes, settings, linstorController, host }: PreflightRequest,
+  { changes, settings, host }: PreflightRequest,
   now: number,
 ): Finding[] {
   const { node, pods, evict, unplaceable, emptied } = drain;
@@ -102,7 +102,6 @@ export function podFindings(
     emptyDirLosses(own, pods, settings),
     // Kubernetes deletes the pods of a machine that is off, whatever their budgets allow.
     own && isUnreachable(own) ? [] : budgetFindings({ node, evict, unplaceable, repaired }, state, settings, now),
-    unplaceable.flatMap((pod) => pendingController(drain, pod, linstorController)),
     drain.crowding(),
   ].flat();
 }
@@ -128,6 +127,10 @@ function refusedPods(node: string, pods: Pod[], settings: Settings): Finding[] {
 }
 
 /** Other pods can wait until their node is back. The LINSTOR controller must run: the evacuation needs it. */
+export function controllerFindings(drain: Drain, { linstorController }: PreflightRequest): Finding[] {
+  return drain.unplaceable.flatMap((pod) => pendingController(drain, pod, linstorController));
+}
+
 function pendingController(drain: Drain, pod: Pod, controller: PreflightRequest['linstorController']): FindingOrList {
   if (namespaceOf(pod) !== controller?.namespace || !selects(selectorOf(controller.selector), pod.metadata.labels))
     return [];

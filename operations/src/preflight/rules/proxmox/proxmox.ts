@@ -35,7 +35,7 @@ export function templateFindings(site: ProxmoxSite, prepare: PreparedTemplate[])
 }
 
 /**
- * What these changes need from Proxmox: the right VMs and templates, storage, memory, PCI devices. A VM that is gone, or on
+ * What these changes need from Proxmox: the right VMs and templates, storage and PCI devices. A VM that is gone, or on
  * a host that is down, is a cause of the diagnosis.
  * @param inProgress nodes whose VM may be deleted, half created or new.
  */
@@ -122,12 +122,7 @@ function waitForBackup({ vmid, host }: Pick<SiteGuest, 'vmid' | 'host'>): WayOut
 function newMachine(site: ProxmoxSite, change: NodeChange, prepare: PreparedTemplate[]): Finding[] {
   // Proxmox does not report what a host has while it is offline, and that is a blocker already.
   if (site.hosts.some(({ name, online, isStale }) => name === change.host && (!online || isStale))) return [];
-  return [
-    template(site, change, prepare),
-    memory(site, change),
-    hostProblems(site, change),
-    otherId(site, change),
-  ].flat();
+  return [template(site, change, prepare), hostProblems(site, change), otherId(site, change)].flat();
 }
 
 function otherId({ guests }: ProxmoxSite, { name: node, nextVmId }: NodeChange): FindingOrList {
@@ -314,11 +309,15 @@ function bridges({ hosts }: ProxmoxSite, { name: node, host: onHost, hardware }:
 }
 
 /** The old VM releases its memory before the new one starts, so only the difference must be free. */
-function memory({ hosts, guests }: ProxmoxSite, change: NodeChange): FindingOrList {
-  const found = hosts.find(({ name }) => name === change.host);
+export function memoryFindings(
+  { hosts, guests }: ProxmoxSite,
+  change: Pick<NodeChange, 'name' | 'vmId' | 'host'>,
+  mib: number,
+): Finding[] {
+  const found = hosts.find(({ name, online, isStale }) => name === change.host && online && !isStale);
   if (found?.memory === undefined || found.memoryUsed === undefined) return [];
   const own = guests.find(({ vmid, host: place, running }) => vmid === change.vmId && place === change.host && running);
-  const more = change.hardware.memory * MIB - (own?.memory ?? 0);
+  const more = mib * MIB - (own?.memory ?? 0);
   if (more <= 0 || more <= found.memory - found.memoryUsed) return [];
   const neighbours = guests.filter(({ host: place, running }) => place === change.host && running);
   const total = sumBy(neighbours, (guest) => guest.memory) + more;
@@ -331,5 +330,5 @@ function memory({ hosts, guests }: ProxmoxSite, change: NodeChange): FindingOrLi
     next: person('Stop or move another VM, or give this one less memory.'),
   } as const;
   // Used memory includes caches. The new VM surely cannot start only if the VMs need more than the host has.
-  return total > found.memory ? blocker('memory-too-small', details) : warning('memory-scarce', details);
+  return [total > found.memory ? blocker('memory-too-small', details) : warning('memory-scarce', details)];
 }

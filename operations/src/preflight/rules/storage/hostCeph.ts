@@ -18,7 +18,6 @@ import {
 } from '../../../storage/cephCodes.js';
 import { ended, capitalized } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
-import { deletesVm } from '../../../runtime/contract/nodeChange.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -95,10 +94,9 @@ export async function cephBeforeHostDrain(proxmox: Source, host: string, setting
   return [...onlyWarn(checks), ...(rebuilds ? [withoutNoout(host)] : [])];
 }
 
-/** The same rules for a step: before its host is drained, or its VM is deleted. @throws Refusal. */
-export async function refuseWeakCeph({ session: { proxmox }, node, ctx, settings }: Step): Promise<void> {
-  if (ctx.host !== undefined) refuseBlockers(await cephBeforeHostDrain(proxmox, ctx.host, settings));
-  else if (deletesVm(ctx.change)) refuseBlockers(await cephBeforeDelete(proxmox, [node], settings));
+/** The same for a step whose VM will be deleted. @throws Refusal. */
+export async function refuseWeakCeph({ session: { proxmox }, node, settings }: Step): Promise<void> {
+  refuseBlockers(await cephBeforeDelete(proxmox, [node], settings));
 }
 
 /** Whether Ceph keeps the OSDs of the host although they are down, instead of copying their data to other hosts. */

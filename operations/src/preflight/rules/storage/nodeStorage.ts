@@ -107,29 +107,17 @@ export function nodeStorageFindings(
   snapshot: ClusterSnapshot,
   { settings, changes }: PreflightRequest,
 ): Finding[] {
-  const [moving, down] = [movingPods(drain), workloadsDown(drain)];
+  const down = workloadsDown(drain);
   const { name: node } = change;
   const systems = systemsOf(snapshot);
-  const { earlier, copies, lost, waiting } = lastCopiesOn(change, changes, snapshot);
+  const { earlier, lost, waiting } = lastCopiesOn(change, changes, snapshot);
   const departure = departureIn(change, snapshot);
   const obstacles = obstaclesToLeaving(systems, node, departure, {
     settings,
     earlier,
     evacuates: change.alwaysEvacuates,
   });
-  const directories = directoriesOn(node, systems);
-  // Pods elsewhere that use such a copy block the drain. A copy that is lost with its VM is a blocker anyway.
-  const isNeeded = (copy: LastCopy): boolean => {
-    const accepted = isLossAccepted(copy, settings);
-    if (waiting.includes(copy)) return copy.remote === true || !accepted;
-    if (copy.remote) return accepted || effectsOf(departure).vm === 'kept';
-    return effectsOf(departure).vm === 'kept' && !accepted && directories.has(copy.name);
-  };
-  // With a data disk, the obstacles include pods that already run on other nodes.
-  const elsewhere = (copy: LastCopy): Pod[] =>
-    copy.remote && !departure.isDiskKept ? runningElsewhere(copy, node, snapshot) : [];
-  const separation = (copy: LastCopy): Finding[] =>
-    isNeeded(copy) ? separatedFrom(copy, node, [...moving, ...elsewhere(copy)]) : [];
+  const separation = separationOf(change, drain, snapshot, settings, waiting);
   const obstructed = new Set(obstacles.map(({ object }) => object));
   const disks = snapshot.disks?.[node];
   const volumes = departure.isDiskKept && effectsOf(departure).vm !== 'kept' ? (disks?.volumes ?? []) : [];
@@ -138,7 +126,6 @@ export function nodeStorageFindings(
     ...lossFindings(lost, change, settings, departure.isDiskKept && (!disks || disks.isUnread === true)),
     ...noticeFindings(systems, node, departure, settings),
     ...obstacles.map((one) => obstacleFinding(one, node, 'rollout')),
-    ...copies.flatMap(separation),
     ...waiting
       .filter((copy) => !isReportedDown(copy, down))
       .filter((copy) => !obstructed.has(copy.object) && separation(copy).length === 0)
@@ -151,6 +138,40 @@ export function nodeStorageFindings(
         }),
       ),
   ];
+}
+
+/** Pods that the drain would move away from the only copy of their volume. */
+export function separationFindings(
+  change: NodeChange,
+  drain: Drain,
+  snapshot: ClusterSnapshot,
+  { settings, changes }: PreflightRequest,
+): Finding[] {
+  const { copies, waiting } = lastCopiesOn(change, changes, snapshot);
+  return copies.flatMap(separationOf(change, drain, snapshot, settings, waiting));
+}
+
+/** @param waiting the last copies that stay on the node's data disk. */
+function separationOf(
+  change: NodeChange,
+  drain: Drain,
+  snapshot: ClusterSnapshot,
+  settings: Settings,
+  waiting: LastCopy[],
+): (copy: LastCopy) => Finding[] {
+  const [node, departure] = [change.name, departureIn(change, snapshot)];
+  const directories = directoriesOn(node, systemsOf(snapshot));
+  // Pods elsewhere that use such a copy block the drain. A copy that is lost with its VM is a blocker anyway.
+  const isNeeded = (copy: LastCopy): boolean => {
+    const accepted = isLossAccepted(copy, settings);
+    if (waiting.includes(copy)) return copy.remote === true || !accepted;
+    if (copy.remote) return accepted || effectsOf(departure).vm === 'kept';
+    return effectsOf(departure).vm === 'kept' && !accepted && directories.has(copy.name);
+  };
+  // With a data disk, the obstacles include pods that already run on other nodes.
+  const elsewhere = (copy: LastCopy): Pod[] =>
+    copy.remote && !departure.isDiskKept ? runningElsewhere(copy, node, snapshot) : [];
+  return (copy) => (isNeeded(copy) ? separatedFrom(copy, node, [...movingPods(drain), ...elsewhere(copy)]) : []);
 }
 
 export function noticeFindings(

@@ -90,7 +90,11 @@ function fromPlan({ metadata: { name, namespace }, spec, status }: UpgradePlan):
 }
 
 /** About the upgraders that look after a part which these changes give another release. */
-export function upgraderFindings(changes: NodeChange[], nodes: Node[], upgraders: OtherUpgrader[]): Finding[] {
+export function upgraderFindings(
+  changes: Pick<NodeChange, 'name' | 'release'>[],
+  nodes: Node[],
+  upgraders: OtherUpgrader[],
+): Finding[] {
   return upgraders.flatMap((upgrader) => {
     const { controller, object, of, nodeSelector, isIdle } = upgrader;
     const upgraded = changes.flatMap(({ name, release }) => {

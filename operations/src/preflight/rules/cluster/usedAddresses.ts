@@ -1,10 +1,10 @@
-import { signOfUse, type SignOfUse } from '@prox-ops/operations/clients/neighbours';
-import { isUnbuilt } from '@prox-ops/operations/runtime/contract/nodeChange';
-import type { NodeChange } from '@prox-ops/operations/preflight/request';
-import { realClock } from '@prox-ops/operations/runtime/time/clock';
-import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findings/finding';
-import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
-import { person } from '@prox-ops/operations/runtime/findings/ways';
+import { signOfUse, type SignOfUse } from '../../../clients/neighbours.js';
+import { isUnbuilt } from '../../../runtime/contract/nodeChange.js';
+import type { NodeChange } from '../../request.js';
+import { realClock } from '../../../runtime/time/clock.js';
+import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
+import { proxOps } from '../../../runtime/findings/remedy.js';
+import { person } from '../../../runtime/findings/ways.js';
 
 const { blocker, warning } = findingsAbout('node');
 

@@ -1,17 +1,18 @@
 import assert from 'node:assert/strict';
-import { checkDirectUpdate, refuseNewNode } from '../../../operations/src/lifecycle/directUpdate';
+import { checkDirectUpdate, refuseNewNode } from '../../../operations/src/guards/directUpdate';
 import { identityProvider } from '../../../operations/src/lifecycle/providers';
 import { leave } from '../../../operations/src/lifecycle/steps';
 import { UpdateMemory } from '../../../operations/src/lifecycle/updateMemory';
 import type { NextMachine } from '../../../operations/src/runtime/contract/contract';
 import { openStep } from '../../../operations/src/step/step';
 import { configurationDigest } from '../../../operations/src/talosForm/digest';
+import { nextMachine as describedMachine } from '../support/nextMachine';
 import { CONTROL_PLANES, RELEASE, World } from '../support/world';
 
 const configuration = (sysctls: object, kubelet = RELEASE.kubernetes) =>
   JSON.stringify({ machine: { sysctls, kubelet: { image: `ghcr.io/siderolabs/kubelet:${kubelet}` } } });
 const APPLIED = configuration({ a: '1' });
-const next = (more: Partial<NextMachine> = {}) => ({ release: RELEASE, configuration: APPLIED, macs: [], ...more });
+const next = (more: Partial<NextMachine> = {}) => describedMachine({ configuration: APPLIED, ...more });
 
 describe('a direct pulumi up', () => {
   let world: World;

@@ -8,7 +8,7 @@ import { apiServerDowngrades } from '../preflight/rules/versions/apiServerDowngr
 import { etcdTooOld } from '../preflight/rules/versions/etcdTooOld.js';
 import { versionFindings } from '../preflight/rules/versions/versions.js';
 import type { LifecycleInputs, NextMachine, NodeTarget, Settings } from '../runtime/contract/contract.js';
-import type { Finding } from '../runtime/findings/finding.js';
+import { type Finding, findingsAbout } from '../runtime/findings/finding.js';
 import { refusalsAbout, refuseBlockers } from '../runtime/findings/refusal.js';
 import { aboutNode } from '../runtime/findings/subject.js';
 import { howToAccept, proxOps } from '../runtime/findings/remedy.js';
@@ -21,21 +21,27 @@ import { byHardwareAddress } from '../talosForm/mainDocument.js';
 import { changesWithStaged, isSetByProxOps, lossIn, type ValueChange } from '../talosForm/valueChanges.js';
 import { isAcceptedMissing, subjectOn } from '../workloads/accepted.js';
 import { nextVmOf } from '../runtime/contract/nodeChange.js';
+import { holds } from '../clients/kubernetesObjects.js';
+import { readOtherUpgraders, upgraderFindings } from '../preflight/rules/versions/otherUpgraders.js';
+import { countRemovedKinds } from '../preflight/rules/versions/removed.js';
+import { person } from '../runtime/findings/ways.js';
 
 const refusal = refusalsAbout('node');
 
 /* A direct `pulumi up` has no plan. So it asks here what a plan asks about a node's next release and machine configuration. */
 
-/**
- * For the first step of a replacement.
- * @throws Refusal if the next release is not supported, or the next machine lacks what was changed with talosctl.
- */
-export async function checkDirectReplacement(step: Step, { view }: { view: ClusterView }): Promise<void> {
-  const { node, settings, ctx, inputs } = step;
+/** For the first step of a replacement. @throws Refusal. */
+export async function refuseUnsupportedRelease(step: Step, { view }: { view: ClusterView }): Promise<void> {
+  const next = nextVmOf(step.ctx.change)?.machine;
+  if (next) refuseBlockers(await releaseFindings(view, step.node, next, step.settings, 'replace'));
+}
+
+/** For the first step of a replacement. @throws Refusal if the next machine lacks what was changed with talosctl. */
+export async function refuseLostSettings(step: Step, view: ClusterView): Promise<void> {
+  const { node, ctx, inputs } = step;
   const { machine: next, appliedDigest } = nextVmOf(ctx.change) ?? {};
   if (!next) return;
-  refuseBlockers(await releaseFindings(view, node, next, settings, 'replace'));
-  const live = await unlessDown(askedMachineOfStep(step), 'which settings would be lost', () => readLive(step));
+  const live = await view.once(readLiveUnlessDown, step);
   // A step does not get the previous configuration. If the machine has another one, all that it loses counts as a manual change.
   const isAsApplied = live?.every((text) => configurationDigest(text) === appliedDigest) ?? true;
   const changes = live && !isAsApplied ? changesOf(live, next, next.configuration) : [];
@@ -53,6 +59,7 @@ export async function checkDirectReplacement(step: Step, { view }: { view: Clust
  * @param applied the one that it has sent before. @throws Refusal.
  */
 export async function checkDirectUpdate(step: Step, applied: string, next: NextMachine): Promise<void> {
+  refuseBlockers(failureFindings(next.failures.filter(({ needsNewDisk }) => !needsNewDisk)));
   const changes = changesOf(await readLive(step), next, applied);
   const images = changes.filter(
     (one) => isSetByProxOps(one) && /^(cluster\..*|machine\.kubelet)\.image$/.test(one.name),
@@ -79,7 +86,13 @@ export async function refuseNewNode(
   refuseBlockers(await ask().catch(() => []));
 }
 
-/** What Talos, Kubernetes and etcd do not support about this release on this node. */
+export function failureFindings(failures: NextMachine['failures']): Finding[] {
+  return failures.map(({ path, message, remedy }) =>
+    findingsAbout('node').blocker('failing-configuration', { object: path, message, next: person(remedy) }),
+  );
+}
+
+/** What Talos, Kubernetes and etcd do not support about this release on this node, and who else would upgrade it. */
 async function releaseFindings(
   view: ClusterView,
   { name, role }: Pick<NodeTarget, 'name' | 'role'>,
@@ -89,9 +102,16 @@ async function releaseFindings(
 ): Promise<Finding[]> {
   const [nodes, pods] = await Promise.all([view.nodes(), view.pods()]);
   const changes = [{ name, role, action, release }];
+  const own = await view.node(name);
+  // A new VM may be the repair of a node that is down.
+  const [removedKinds, upgraders] =
+    own && holds(own, 'Ready')
+      ? await Promise.all([countRemovedKinds(view.session.kubernetes), readOtherUpgraders(view.session.kubernetes)])
+      : [{}, []];
   const found = [
-    ...versionFindings(changes, { nodes, pods, removedKinds: {} }),
+    ...versionFindings(changes, { nodes, pods, removedKinds }),
     ...apiServerDowngrades({ changes, settings }, { nodes, pods }),
+    ...upgraderFindings(changes, nodes, upgraders),
   ];
   if (etcd === undefined || action === 'apply') return found;
   const versions = new EtcdVersions(await view.etcd());
@@ -100,6 +120,10 @@ async function releaseFindings(
 }
 
 type LiveConfigurations = [active: string, stored: string];
+
+export function readLiveUnlessDown(step: Step): Promise<LiveConfigurations | undefined> {
+  return unlessDown(askedMachineOfStep(step), 'which settings would be lost', () => readLive(step));
+}
 
 function readLive({ session: { talos }, node: { address } }: Step): Promise<LiveConfigurations> {
   return Promise.all([talos.machineConfiguration(address), talos.machineConfiguration(address, 'stored')]);

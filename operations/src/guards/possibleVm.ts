@@ -18,8 +18,8 @@ import { stepKeepsDisk, userOf } from '../storageSteps/stepFate.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { refuseAbsentDevices } from '../preflight/rules/proxmox/hostDevices.js';
 import type { NodeChange } from '../preflight/request.js';
-import { ask } from '../preflight/rule.js';
-import { PROXMOX_RULES } from '../preflight/rules/rules.js';
+import { creatableFindings } from '../preflight/rules/proxmox/creatable.js';
+import { takenIdFindings, vmFindings } from '../preflight/rules/proxmox/proxmox.js';
 import { templateDiskFindings } from '../preflight/rules/proxmox/template.js';
 import { nextVmOf } from '../runtime/contract/nodeChange.js';
 
@@ -41,9 +41,13 @@ export async function refuseImpossibleVm(step: Step): Promise<boolean> {
   const { name, host } = successorOf(step);
   const request = { changes: [nextVm(step, needs)], prepare: [], settings: step.settings };
   const storages = await withFreeSpace(step, site, host, needs.storages[0]);
-  const results = ask(PROXMOX_RULES, request, { site: { ...site, storages }, unfinished: [] });
+  const findings = [
+    ...vmFindings({ ...site, storages }, request, []),
+    ...takenIdFindings(site, request.changes),
+    ...creatableFindings(site, request.changes),
+  ];
   refuseBlockers(
-    results.flatMap(({ findings }) => findings).filter(({ code }) => code !== 'template-locked'),
+    findings.filter(({ code }) => code !== 'template-locked'),
     { next: 'retry' },
   );
   refuseBlockers(await templateDiskFindings(session.proxmox.writer, name, { vmId: templateVmId, host }), {
@@ -108,7 +112,6 @@ function nextVm(step: Step, needs: VmNeeds): NodeChange {
     ...(vmId !== node.vmId && { nextVmId: vmId }),
     ...(pool !== undefined && { pool }),
     template: { vmId: templateVmId, host },
-    // The preflight lets a rollback pass a lack of memory, and a step does not know whether it is part of one.
     hardware: { cores, memory: 0, disks, bridges },
   };
 }

@@ -1,0 +1,8 @@
+import type { NextMachine } from '../../../operations/src/runtime/contract/contract';
+import { RELEASE } from './world';
+
+/** What the program describes in a direct `pulumi up`. By default, no rule objects to it. */
+export function nextMachine(more: Partial<NextMachine> & Pick<NextMachine, 'configuration'>): NextMachine {
+  const needs = { memory: 1024, bootNeeds: [], privileges: [], usesFirewall: false, failures: [] };
+  return { release: RELEASE, macs: [], ...needs, ...more };
+}

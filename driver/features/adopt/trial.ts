@@ -11,6 +11,7 @@ import {
   type Deployment,
   type StateEntry,
 } from '../../engine/state/deployment';
+import { withApplied } from '../../engine/vms/appliedVm';
 import { asDescribed, SET_BY_UPDATE, withHeldVolume } from '../../engine/vms/describedVm';
 import { withFoundConfiguration } from '../../engine/state/foundConfiguration';
 import { nodeOfResource } from '../../run/urn';
@@ -136,7 +137,7 @@ async function writeEntries({ scratch, kubeconfig }: TrialOptions, plan: Planned
     const { id, inputs = {}, outputs } = known;
     const entry = entryFor(planned, { ...(id !== undefined && { id }), ...(outputs && { outputs }) }, inputs);
     // What the first update sets must not count as applied.
-    return [isVmOfNode(planned) ? { ...entry, inputs } : entry];
+    return [isVmOfNode(planned) ? withApplied(entry, inputs) : entry];
   });
   await replaceState(scratch, resources);
 }

@@ -101,11 +101,18 @@ export function endAfterPart(whole: Attempt, part: Part, result: Result): End {
   continuation.end();
   const isFinished = ['done', 'incomplete'].includes(result.outcome);
   // No one reads that advice in time. A new plan shows whether the others are still blocked.
-  if (isFinished && (whole.request.unattended || whole.caller.isScript)) return planAgain(whole);
+  if (isFinished && (whole.request.unattended || whole.caller.isScript))
+    return planAgain(withoutReplaced(whole, nodes));
   if (!isFinished && result.exitCode !== ExitCode.blocked) return exit(result);
   const text = isFinished ? finished : (result.message ?? '');
   const ofAll = `\nThe plan for all nodes had this result, possibly because of ${names}:\n${problems}`;
   return blockedBy(text.includes(problems) ? text : `${text}${ofAll}`);
+}
+
+/** The part has given these nodes their new VMs. */
+function withoutReplaced(attempt: Attempt, finished: string[]): Attempt {
+  const replace = attempt.request.replace.filter((name) => !finished.includes(name));
+  return { ...attempt, request: { ...attempt.request, replace } };
 }
 
 function selected({ request: { nodes } }: Attempt, names: string[]): string[] {

@@ -1,4 +1,5 @@
 import { clusterPorts } from '../../engine/access/ports';
+import { StackView } from '../../engine/view';
 import type { ExitCode } from '../../run/exit';
 import type { Result } from '../common/outcome';
 import type { Caller, Request } from '../common/request';
@@ -7,6 +8,7 @@ import type { Attempt, End, KnownPreview } from './attempt';
 import { recordLateJoins, removeInterruptedVms, revertSettings } from './leftovers';
 import { attemptAt, endAfterPart, finishBeforeAdoption } from './parts';
 import { rollOut } from './rollOut';
+import { refuseWrongNodes } from './rollPass';
 import { confirm, endIfDone, endIfLate, enforcePolicies, makePlan, preflight, read } from './rollPhases';
 import { findingsField } from '../../run/publishedFindings';
 
@@ -23,6 +25,7 @@ export async function roll(
 ): Promise<ExitCode> {
   const started = Date.now();
   const began = clusterPorts(session.stack).clock.now();
+  await refuseWrongNodes(new StackView(session.stack), request);
   const first: Attempt = { session, request, caller, began, known, scope: 'whole', confirmed: [] };
   const { outcome, exitCode, message, findings } = await resultOf(first);
   session.log.emit({

@@ -26,7 +26,6 @@ export async function readPass(attempt: Attempt): Promise<Pass> {
   const { session, request, caller, known } = attempt;
   const { stack, runId, policyPacks } = session;
   const view = new StackView(stack);
-  await refuseWrongNodes(view, request);
   const ofNodes = await repairState(attempt, view);
   const digests = readDigests(stack);
   const isKnown = known && known.digest === (await updateDigest({ ...session, ...digests }));

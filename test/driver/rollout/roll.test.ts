@@ -27,6 +27,15 @@ describe('a roll whose node in progress blocks another node', () => {
     assert.equal(site.outcomeOf('w3'), 'replaced');
     assert.equal(site.events.filter(({ type }) => type === 'run.finished').length, 1);
   });
+
+  it('does not give that node a second new VM in the third plan, if --replace had asked for one', async () => {
+    const kill: Event = { step: 'delete VM w1', request: 1, fault: { kind: 'kill', who: 'both' } };
+    const site = await Scenario.start({ nodes: ['w1', 'w3'], longhorn: true }, kill);
+    await site.expect('killed', site.roll('laptop', { replace: ['w1'] }));
+    await site.expect(0, site.roll('laptop', { unattended: true }));
+    assert.match(site.story, /this run only finishes w1/);
+    assert.deepEqual([site.story.match(/deletes VM \d+ \(w1\)/g)?.length, site.outcomeOf('w3')], [1, 'replaced']);
+  });
 });
 
 describe('a roll with --parallel', () => {

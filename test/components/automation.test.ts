@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { areStoredSettings } from '@prox-ops/operations/migrations/argo';
 import { settingsFrom } from '../../driver/stack/settings';
 import { planCluster, wantsAddOns } from '../../config/plan';
 import { pinnedImage } from '../../config/shapes/pins';
@@ -298,7 +297,6 @@ describe('Automation', () => {
       assert.deepEqual(settingsFrom(given()), {});
       template.arguments.parameters.find(({ name }) => name === 'linstorGuardEnabled')!.value = 'false';
       assert.deepEqual(settingsFrom(given()), { linstor: { guardEnabled: false } });
-      assert.equal(areStoredSettings(given()), false);
     });
 
     it('has no LINSTOR parameters without LINSTOR', async () => {

@@ -16,7 +16,6 @@ import { PlannedFiles } from '../../features/automation/applied/plannedFiles';
 import { inSession } from '../inSession';
 import { showValues } from '../showValues';
 import { UnattendedRun, withAlarm } from '../../features/automation/unattended';
-import { areStoredSettings, oldScheduleText } from '@prox-ops/operations/migrations/argo';
 import { CLUSTER_VARIABLE } from '../../../config/automation/rolloutWorkflow';
 import { showingEarlyBlockers, requestFrom, type RollFlags } from './planOptions';
 import { planText, namesByVerb, namesOf } from '../../show/planView';
@@ -41,16 +40,14 @@ export interface RollCommandOptions extends RunOptions, PolicyOptions, RollFlags
 export async function rollCommand(given: RollCommandOptions, previewed?: KnownPreview): Promise<ExitCode> {
   if (given.unattended !== true && given.onlyInWindows !== true)
     return rollNow({ project: projectFrom(given), given, previewed });
-  const { set = [], ...others } = given;
-  const isStored = process.env[CLUSTER_VARIABLE] !== undefined && areStoredSettings(set);
-  const own = { ...(isStored ? others : given), unattended: true };
+  const own = { ...given, unattended: true };
   return withAlarm(given, projectFrom, async (project) => {
     await refuseOtherCluster(project);
     const unattended = await UnattendedRun.read(project, Date.now(), given.onlyInWindows);
     const skipped = await unattended.skipIfBehind(await PlannedFiles.read(project), own);
     if (skipped !== undefined) return skipped;
     const notNow = await unattended.whyNotNow(() => openStack(project));
-    if (notNow !== undefined) return unattended.skip(notNow, own, isStored ? oldScheduleText() : undefined);
+    if (notNow !== undefined) return unattended.skip(notNow, own);
     return unattended.started(rollNow({ project, given: own, previewed, unattended }));
   });
 }

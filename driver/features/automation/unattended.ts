@@ -151,10 +151,10 @@ export class UnattendedRun {
    * Ends a run that does not start, and reports the changes that no later one may apply either.
    * @param obstacle why no later run may start either.
    */
-  async skip(reason: string, options: UnattendedOptions, obstacle: string | undefined): Promise<ExitCode> {
+  async skip(reason: string, options: UnattendedOptions): Promise<ExitCode> {
     if (this.pause) return skipRun(reason, options);
     // The run in a window reports a cluster that does not answer.
-    const waiting = obstacle ? { text: obstacle } : await this.waiting().catch(() => undefined);
+    const waiting = await this.waiting().catch(() => undefined);
     if (waiting) await reportWaiting(this.project, waiting.text);
     return skipRun([reason, waiting?.text ?? []].flat().join('\n'), options);
   }

@@ -6,7 +6,6 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { areStoredSettings } from '@prox-ops/operations/migrations/argo';
 import { changedInputs } from '../../../../driver/features/automation/ci/planInputs';
 import { failureKey } from '../../../../driver/features/automation/alarms';
 import { PlannedFiles } from '../../../../driver/features/automation/applied/plannedFiles';
@@ -78,23 +77,6 @@ describe('a run that no one watches', function () {
       failureKey('me@pod-a (pid 7), run 20261101T020000-1a2b3c4d, 2026-11-01T02:00:00.1Z: 10.0.0.1:40001 after 3.5s'),
       failureKey('me@pod-b (pid 81), run 20261102T031000-ffeeddcc, 2026-11-02T03:10:00.2Z: 10.0.0.1:50002 after 1m2s'),
     );
-  });
-
-  it("says that Argo's schedule from an earlier release may miss the windows", async () => {
-    const month = ((new Date().getUTCMonth() + 6) % 12) + 1;
-    describeCluster(
-      project,
-      `  prox-ops:rollout: { windows: [{ cron: 0 2 1 ${month} *, duration: 4h, timeZone: UTC }] }\n`,
-    );
-    const stored = ['rollout.maxRemediations=2', 'rollout.rebootMode=force'];
-    assert.deepEqual([stored, stored.slice(1), [...stored, 'rollout.acceptMissing=a/b']].map(areStoredSettings), [
-      true,
-      false,
-      false,
-    ]);
-    const args = ['roll', '--unattended', ...stored.flatMap((text) => ['--set', text])];
-    assert.equal(await proxOps(args, { PROX_OPS_CLUSTER: 'lab' }), 0);
-    assert.match(received[0]?.text ?? '', /prox-ops up/);
   });
 });
 

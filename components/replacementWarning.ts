@@ -27,8 +27,8 @@ export async function replacementWarning(
     ...releaseDifferences({ description: String(live.config['description']).trim() }, inputs),
     ...vmDifferences(liveOptions(live.config, node.vmId), plannedOptions(inputs)).flatMap(differenceOf),
   ];
-  const drawbacks = drawbacksIn(config)(name);
-  const change = { name, role: node.role, from: '', to: '', action: 'replace' as const, differences, ...drawbacks };
+  const present = { name, role: node.role, vmId: node.vmId, vm: {}, from: '', againstNewVm: drawbacksIn(config)(name) };
+  const change = { ...present, action: 'replace' as const, to: '', differences };
   if (differences.length === 0 || !planChanges([change], config, {}).nodes.every((one) => effectsOf(one).vm === 'kept'))
     return undefined;
   return `This update deletes the VM of ${name} with its system disk. To make the same change and keep the VM, run ${proxOps('roll')}`;

@@ -8,7 +8,7 @@ import type { StackConfig } from '../schema';
 import { tracedLayers } from './machinePatches';
 
 /**
- * How the next VM of a node would be worse than its present one. See `PlannerChange`.
+ * How the next VM of a node would be worse than its present one. See `ReasonsToKeepVm`.
  * @returns a function of a node's name, and of what its VM in Proxmox would lose. Without that, `unmanaged` counts.
  */
 export function drawbacksIn(

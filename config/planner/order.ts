@@ -2,14 +2,21 @@ import { watchTimes } from '@prox-ops/operations/runtime/time/watchTimes';
 import type { StackConfig } from '../schema';
 import { settingsAction, type PlannerChange } from './change';
 import { differencesOfKind } from './differences';
-import { changesSettings, isDrained, effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
+import {
+  changesSettings,
+  isDrained,
+  effectsOf,
+  isVmGone,
+  partOf,
+  keepsRelease,
+} from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** @param changes with control planes first. */
 export function sortChanges<T extends PlannerChange>(changes: T[]): T[] {
   const settings = settingsOrder(changes.filter(changesSettings));
-  const gone = changes.filter((change) => change.isVmGone && effectsOf(change).vm !== 'kept');
+  const gone = changes.filter((change) => isVmGone(change) && effectsOf(change).vm !== 'kept');
   const releases = changes.filter((change) => !changesSettings(change) && !gone.includes(change));
-  const last = releases.filter(({ keepsRelease }) => !keepsRelease);
+  const last = releases.filter((change) => !keepsRelease(change));
   const servers = last.filter(({ action, role }) => action === 'kubernetes' && role === 'controlplane');
   // A control plane that gets a new VM has its old API server until then.
   const lastNewVm = last.findLastIndex(({ role, action }) => role === 'controlplane' && action !== 'kubernetes');
@@ -18,14 +25,14 @@ export function sortChanges<T extends PlannerChange>(changes: T[]): T[] {
     // No healthy node leaves while these are missing.
     ...gone,
     // A new release may need its settings.
-    ...[...settings, ...releases].filter(({ keepsRelease }) => keepsRelease),
+    ...[...settings, ...releases].filter(keepsRelease),
     // No kubelet may ever be newer than an API server.
     ...servers.map((change): T => ({ ...change, part: 'control plane' })),
     ...last.slice(0, lastNewVm + 1).filter((change) => !waiting.includes(change)),
     ...waiting,
     ...last.slice(lastNewVm + 1),
     // The settings of other nodes do not keep a broken node from its replacement.
-    ...settings.filter(({ keepsRelease }) => !keepsRelease),
+    ...settings.filter((change) => !keepsRelease(change)),
   ];
 }
 
@@ -68,11 +75,11 @@ export function ownNodeLast<T extends PlannerChange>(nodes: T[], own: string | u
 export function firstOfEachKind<T extends PlannerChange>(changes: T[], { rollout, nodes }: StackConfig): T[] {
   const [watchOf, proven] = [watchTimes(rollout), new Set<string>()];
   return changes.map((change) => {
-    const { name, role, action, differences, part = 'release' } = change;
+    const { name, role, action, differences } = change;
     // No checks run for a node that joins for the first time, or leaves for good.
     if (action === 'add' || action === 'remove') return change;
     const kind = `${role} ${nodes[name]?.variant}`;
-    if (!changesSettings(change)) return { ...change, watch: watchOf(`${kind} ${part}`) };
+    if (!changesSettings(change)) return { ...change, watch: watchOf(`${kind} ${partOf(change) ?? 'release'}`) };
     const unproven = differencesOfKind(differences, 'setting').filter(({ effect }) => effect === 'unproven');
     const left = differences.filter((one) => !unproven.some((own) => own === one && proven.has(`${kind} ${own.name}`)));
     for (const one of unproven) proven.add(`${kind} ${one.name}`);

@@ -83,11 +83,11 @@ function decide(node: PlannerChange, config: StackConfig, options: PlanOptions):
     if (differencesNeeding(differences, 'upgrade').length === 0) return [true];
   }
   if (talos === 'major') return [false, 'a major release needs a new VM'];
-  if (node.hasBegunInPlace) return [true, 'an earlier run has begun it in place'];
+  if (node.againstNewVm.hasBegunInPlace) return [true, 'an earlier run has begun it in place'];
   const isOnly = Object.values(config.nodes).filter((other) => other.role === 'controlplane').length === 1;
   if (role === 'controlplane' && isOnly)
     return [true, 'the only control plane keeps its VM, so that the API is down for less time'];
-  const drawback = drawbackOfNewVm(node);
+  const drawback = drawbackOfNewVm(node.againstNewVm);
   if (drawback) return [true, `in place, because a new VM ${drawback}`];
   return [false, 'a new VM, because only patch releases are installed in place'];
 }

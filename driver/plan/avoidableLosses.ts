@@ -1,4 +1,4 @@
-import { replacesVm } from '@prox-ops/operations/runtime/contract/nodeChange';
+import { replacesVm, isVmGone } from '@prox-ops/operations/runtime/contract/nodeChange';
 import type { Preflight } from '@prox-ops/operations/guards/findProblems';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import type { FindingCode } from '@prox-ops/operations/runtime/findings/findingCodes';
@@ -12,6 +12,7 @@ import { askPreflight } from './preflightReport';
 import type { PreflightPlan } from './preflightRequest';
 import type { PlannedNode } from './rollPlan';
 import { kubernetesIn, type RolloutContext } from './rolloutContext';
+import type { ReasonsToKeepVm } from '../../config/planner/change';
 
 /** Blockers that guard data, too, but that no name accepts. Each has words that follow "a new VM would lose". */
 const OTHER_LOSSES: Partial<Record<FindingCode, string>> = {
@@ -41,8 +42,10 @@ export async function withAvoidableLosses(
   const judged = { ...context, config, snapshot: { ...context.snapshot, kubernetes: { value: inService } } };
   const isInstalling = ({ name }: PlannedNode): boolean =>
     lease?.inProgress.some(({ node, installBoot }) => node === name && Boolean(installBoot)) === true;
-  let nodes = given.map((node): PlannedNode => (isInstalling(node) ? { ...node, hasBegunInPlace: true } : node));
-  const allKept = planOf(nodes.map((node) => (node.isVmGone ? node : { ...node, wouldLose: ['anything'] })));
+  let nodes = given.map((node): PlannedNode =>
+    isInstalling(node) ? withReason(node, { hasBegunInPlace: true }) : node,
+  );
+  const allKept = planOf(nodes.map((node) => (isVmGone(node) ? node : withReason(node, { wouldLose: ['anything'] }))));
   let unavoidable: string[] | undefined;
   // A VM that stays changes where the copies of later nodes go, so the trial is repeated.
   for (;;) {
@@ -63,9 +66,13 @@ export async function withAvoidableLosses(
     if (free.every((name) => lossesOf(name).length === 0)) return nodes;
     nodes = nodes.map((node) => {
       const wouldLose = [...new Set(lossesOf(node.name).map(inWords))];
-      return wouldLose.length > 0 ? { ...node, wouldLose } : node;
+      return wouldLose.length > 0 ? withReason(node, { wouldLose }) : node;
     });
   }
+}
+
+function withReason(node: PlannedNode, reason: ReasonsToKeepVm): PlannedNode {
+  return { ...node, againstNewVm: { ...node.againstNewVm, ...reason } };
 }
 
 /** A line from a blocker accepts a loss that could not be avoided. Only a pattern says that such data is worth nothing. */

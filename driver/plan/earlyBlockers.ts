@@ -2,9 +2,9 @@ import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { PlanOptions } from '../../config/planner/planner';
 import { askPreflight } from './preflightReport';
-import { absenceOf } from './preflightRequest';
 import type { RolloutContext } from './rolloutContext';
 import { EMPTY_PLAN } from './rollPlan';
+import { absencesOf } from './preflightRequest';
 
 /** What happens to the storage, the VM and the next boot depends on the method. */
 const OF_EVERY_DRAIN: Finding['topic'][] = ['lock', 'budget', 'pod', 'scheduling', 'health'];
@@ -26,8 +26,14 @@ export async function findEarlyBlockers(
       ({ wanted, live: { talos = wanted.release.talos } }) =>
         replace.includes(wanted.name) || talos !== wanted.release.talos,
     )
-    .map(({ recorded }) => absenceOf(recorded.node, 'drain', recorded.release.talos));
+    .map(({ recorded }) => ({ node: recorded.node, talos: recorded.release.talos }));
   if (drained.length === 0) return [];
-  const { findings } = await askPreflight(stack, { ...EMPTY_PLAN, nodes: drained }, cluster, [], () => false);
+  const { findings } = await askPreflight(
+    stack,
+    { ...EMPTY_PLAN, ...absencesOf('drain', drained) },
+    cluster,
+    [],
+    () => false,
+  );
   return findings.filter(({ severity, topic }) => severity === 'blocker' && OF_EVERY_DRAIN.includes(topic));
 }

@@ -16,7 +16,7 @@ import type { PlannedNode } from './rollPlan';
 import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
 import { proxmoxOf } from '../engine/access/clients';
 import type { StackAndState } from '../engine/view';
-import { effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
+import { effectsOf, isVmGone, type PresentVm } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** The nodes whose VM no longer exists, although no run has deleted it. @param diskless see `withoutSystemDisk`. */
 export function goneNodes(state: StackState, site: ProxmoxSite | undefined, diskless: string[] = []): string[] {
@@ -36,7 +36,11 @@ export function withDeletedVms(nodes: PlannedNode[], deletions: Deletion[], stat
   const deleted = deletions.filter(({ verdict }) => verdict.whose.is === 'gone').map(({ vm }) => vm.node?.name);
   const isDeleted = ({ name, action }: PlannedNode): boolean =>
     deleted.includes(name) || (action !== 'add' && !state.hasVm(name));
-  return nodes.map((node) => (isDeleted(node) && !node.isVmGone ? { ...node, isVmDeleted: true } : node));
+  return nodes.map((node) => (isDeleted(node) && !isVmGone(node) ? withLoss(node, 'deleted') : node));
+}
+
+export function withLoss(node: PlannedNode, loss: NonNullable<PresentVm['loss']>): PlannedNode {
+  return { ...node, vm: { ...node.vm, loss } };
 }
 
 /**
@@ -49,14 +53,14 @@ export async function withGoneVm(
   site: ProxmoxSite,
   node: PlannedNode,
 ): Promise<PlannedNode> {
-  const gone: PlannedNode = { ...node, isVmGone: true };
+  const gone = withLoss(node, 'gone');
   const planned = planCluster(config).nodes.find(({ name }) => name === node.name);
   if (!planned || effectsOf(node).vm === 'kept') return gone;
   const { name, vmId, host, dataDisks } = planned;
   // After a refresh, no preview shows which disks the VM had.
   const mayHaveDisk = planKeepsDisk(node) || (!state.hasVm(name) && dataDisks.length > 0);
   const ownedDisk = mayHaveDisk && state.custodyOf(name) !== 'held';
-  if (!ownedDisk && site.hosts.some((one) => one.name === node.vmHost)) return gone;
+  if (!ownedDisk && site.hosts.some((one) => one.name === node.vm.host)) return gone;
   const withCustody = (custody: CustodyKind): PlannedNode => ({ ...gone, dataDisk: { custody, change: 'replace' } });
   if (dataDisks.length === 0) return { ...gone, dataDisk: { custody: 'lost', change: 'drop' } };
   if (!site.hosts.some((one) => one.name === host && one.online)) return withCustody('unknown');

@@ -59,7 +59,7 @@ export async function preflightReport(
   plan: PreflightPlan,
   given: RolloutContext,
 ): Promise<PreflightReport> {
-  const machines = await machineReport(stack, { ...plan, nodes: plan.nodes.filter(({ present }) => !present) }, given);
+  const machines = await machineReport(stack, { ...plan, nodes: plan.absences ? [] : plan.nodes }, given);
   const { findings, replicas, storage } = await askPreflight(stack, plan, given, machines.findings);
   const history = await planPorts(stack).readHistory(stack.workspace.workDir, stack.name);
   const expected = plan.nodes.map(({ name, role, action, watch }) => {

@@ -1,7 +1,8 @@
+import { pick } from 'es-toolkit/object/pick';
 import { ZONE } from '@prox-ops/operations/clients/topology';
-import { isDrained, effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
+import { isDrained, effectsOf, keepsRelease } from '@prox-ops/operations/runtime/contract/nodeChange';
 import type { ChangeRequirement } from '@prox-ops/operations/diagnosis/gates';
-import type { PreflightRequest, PreparedTemplate, NodeChange } from '@prox-ops/operations/preflight/request';
+import type { PreflightRequest, PreparedTemplate, NodeChange, WantedVm } from '@prox-ops/operations/preflight/request';
 import type { NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import { stepSettings } from '@prox-ops/operations/runtime/contract/settings';
 import { bootNeeds } from '../../config/machines/bootNeeds';
@@ -14,25 +15,41 @@ import { CONFIGURATION_TYPE, VM_TYPE } from '../engine/state/state';
 import { dataDiskSlots, placeOf } from '../../config/nodes/placement';
 import { recordedCustody } from '@prox-ops/operations/dataDisk/custody';
 
-export interface PreflightNode extends PlannedNode, Pick<NodeChange, 'release'> {
-  /** Only for a node that keeps its hardware and its settings, whatever the stack file has. */
-  present?: NodeTarget;
+/** A node that is away for a while, and returns with its hardware and its settings, whatever the stack file has. */
+interface Absence {
+  node: NodeTarget;
+  /** The release that it runs. */
+  talos: string;
+  /** The one that it returns with, if that is another one. */
+  release?: NonNullable<NodeChange['release']>;
 }
 
 /** What a command is about to do. */
 export interface PreflightPlan extends Plan, Pick<PreflightRequest, 'command' | 'host'> {
   /** In their order. */
-  nodes: PreflightNode[];
+  nodes: PlannedNode[];
+  /** Only for a command that ignores the stack file: one for each of its nodes. */
+  absences?: Absence[];
   /** No control plane can have the VIP. Default: no node has a VM. */
   isVipFree?: boolean;
 }
 
-/** The change of a node that is away for a while, and returns as it is. @param talos the release that it runs. */
-export function absenceOf(present: NodeTarget, action: PlannedNode['action'], talos: string): PreflightNode {
-  const { name, role, vmId, address: vmAddress, host: vmHost } = present;
-  const same = { from: talos, to: talos, differences: [], urns: [], known: true };
-  const dataDisk = { custody: recordedCustody(present), change: 'keep VM' } as const;
-  return { name, role, vmId, vmAddress, vmHost, action, present, dataDisk, ...same };
+/** The changes of a command that needs no preview. */
+export function absencesOf(
+  action: 'drain' | 'reboot' | 'restart' | 'upgrade',
+  absences: Absence[],
+): Pick<PreflightPlan, 'nodes' | 'absences'> {
+  const nodes = absences.map(({ node, talos, release }): PlannedNode => {
+    const { name, role, metal, vmId, vmName, host, address } = node;
+    return {
+      ...{ name, role, vmId, action, from: talos, to: release?.talos ?? talos },
+      ...(metal && { metal }),
+      vm: { host, address, ...(vmName !== undefined && { name: vmName }) },
+      dataDisk: { custody: recordedCustody(node), change: 'keep VM' },
+      ...{ differences: [], againstNewVm: {}, unrecorded: {}, urns: [], known: true },
+    };
+  });
+  return { nodes, absences };
 }
 
 /** The parts of the plan and the stack file that the preflight checks need. */
@@ -49,10 +66,16 @@ export function preflightRequest(plan: PreflightPlan, config: StackConfig): Pref
     command,
     ...(host !== undefined && { host }),
     updates: updatesOf(plan),
-    changes: plan.nodes.map((node) => ({
-      ...nodeChange(node, cluster),
-      ...(settings.alwaysEvacuate && isDrained(node) && { alwaysEvacuates: true as const }),
-    })),
+    changes: plan.nodes.map((node) => {
+      const change = {
+        ...node,
+        edits: editsOf(node),
+        alwaysEvacuates: settings.alwaysEvacuate === true && isDrained(node),
+      };
+      if (change.action === 'remove') return change;
+      const absence = plan.absences?.find((one) => one.node.name === node.name);
+      return { ...change, ...(absence ? afterAbsence(absence) : inStackFile(node, cluster)) };
+    }),
     vmIds: Object.fromEntries(cluster.nodes.map(({ name, vmId }) => [name, vmId])),
     prepare: plan.prepare.flatMap((change) => preparedTemplate(change, config)),
     settings,
@@ -70,39 +93,43 @@ function updatesOf({ nodes, remaining }: PreflightPlan): NonNullable<PreflightRe
   });
 }
 
-const NO_NEXT_VM = { hardware: { cores: 0, memory: 0, disks: [], bridges: [] }, pci: [] };
+function editsOf({ differences }: PlannedNode): NodeChange['edits'] {
+  return differences.map(({ kind }) => {
+    if (kind === 'vm' || kind === 'larger disk') return 'hardware';
+    return kind === 'requested' || kind === 'talos' || kind === 'schematic' ? 'image' : 'configuration';
+  });
+}
 
-function nodeChange({ present, ...node }: PreflightNode, cluster: ClusterPlan): NodeChange {
-  if (present) return { ...present, ...node, ...NO_NEXT_VM, ignoresStackFile: true, keepsConfiguration: true };
+type After = Pick<
+  Exclude<NodeChange, { action: 'remove' }>,
+  'address' | 'etcdAddresses' | 'host' | 'zone' | 'release' | 'wanted'
+>;
+
+function afterAbsence({ node, release }: Absence): After {
+  const place = pick(node, ['address', 'etcdAddresses', 'host', 'satellite']);
+  return { ...place, ...(release && { release }), wanted: 'unchanged' };
+}
+
+function inStackFile(node: PlannedNode, cluster: ClusterPlan): After {
   const planned = cluster.nodes.find(({ name }) => name === node.name);
-  // A removed node is no longer in the stack file.
-  if (!planned) return { ...node, ...NO_NEXT_VM };
+  if (!planned) return { wanted: 'unknown' };
+  const isKept = effectsOf(node).vm === 'kept';
   // A VM that Proxmox has migrated stays on that host, and does not need the one that it has left.
-  const host = effectsOf(node).vm === 'kept' ? (node.vmHost ?? planned.host) : planned.host;
+  const host = isKept ? (node.vm.host ?? planned.host) : planned.host;
   const template = cluster.templates.find(({ key }) => key === planned.template && host === planned.host);
+  const zone = isKept ? undefined : planned.labels[ZONE];
   return {
-    ...node,
-    ...(node.oldVmId !== undefined && { vmId: node.oldVmId, nextVmId: node.vmId }),
-    ...(node.differences.every(({ kind }) => kind === 'vm' || kind === 'larger disk') && { keepsConfiguration: true }),
-    ...(node.differences.every(({ kind }) => ['requested', 'talos', 'schematic'].includes(kind)) && {
-      keepsSettings: true,
-    }),
     address: planned.address,
     ...(planned.etcdAddresses && { etcdAddresses: planned.etcdAddresses }),
     host,
-    ...(effectsOf(node).vm !== 'kept' && planned.labels[ZONE] !== undefined && { zone: planned.labels[ZONE] }),
-    release: node.keepsRelease
+    ...(zone !== undefined && { zone }),
+    release: keepsRelease(node)
       ? { talos: node.to, kubernetes: node.kubernetes?.from ?? planned.release.kubernetes }
       : planned.release,
-    ...(template && { template: { vmId: template.vmId, name: template.name, host: template.host } }),
-    hardware: {
-      cores: planned.hardware.cores * planned.hardware.sockets,
-      memory: planned.hardware.memory,
-      disks: disksOf(planned),
-      bridges: planned.nics.map(({ bridge }) => bridge),
+    wanted: {
+      ...wantedVm(planned),
+      ...(template && { template: pick(template, ['vmId', 'name', 'host']) }),
     },
-    cpuType: planned.cpuType,
-    ...devicesOf(planned),
   };
 }
 
@@ -111,9 +138,17 @@ function disksOf({ hardware, storage, dataDisks, vm }: NodePlan): { storage: str
   return [{ storage, size: hardware.disk }, ...further.map((disk) => ({ storage: disk.storage, size: disk.size }))];
 }
 
-function devicesOf({ pci, usb, vm, pool, nics, dataDisks }: NodePlan): Pick<NodeChange, 'pci'> & Partial<NodeChange> {
+function wantedVm(planned: NodePlan): WantedVm {
+  const { hardware, cpuType, pci, usb, vm, pool, nics, dataDisks } = planned;
   const dataSlots = dataDiskSlots(dataDisks);
   return {
+    hardware: {
+      cores: hardware.cores * hardware.sockets,
+      memory: hardware.memory,
+      disks: disksOf(planned),
+      bridges: nics.map(({ bridge }) => bridge),
+    },
+    cpuType,
     pci,
     usb,
     directories: (vm.virtiofs ?? []).map(({ mapping }) => mapping),

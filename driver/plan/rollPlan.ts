@@ -45,37 +45,26 @@ import {
 import { againstApplied } from '../engine/vms/manualChanges';
 import { vmAddress } from '../engine/vms/doomed';
 import type { Deletion } from '../engine/vms/doomed';
-import type { PlannedDisk } from '@prox-ops/operations/runtime/contract/diskTerms';
 import { plannedDisk } from './plannedDisk';
 import { withUnrecordedMigrations } from '../engine/repairs/movedVms';
 import type { StackView } from '../engine/view';
+import { losesBegunVm, type Method, type PresentVm } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** A change of one node, with what its method must know about the node's resources. */
-export interface PlannedNode extends PlannerChange {
-  /** 0 without a VM. */
-  vmId: number;
-  /** Id of the current VM, if the next one gets another. */
-  oldVmId?: number;
-  /** Name of the current VM in the state. */
-  vmName?: string;
-  /** Proxmox host of the current VM when the node last joined. */
-  vmHost?: string;
-  /** Storage of the current VM's system disk. */
-  vmStorage?: string;
-  /** Address of the node when it last joined, or that of its half-built VM. */
-  vmAddress?: string;
-  /** Ask `plannedFate` what happens to it. Absent: it has none. */
-  dataDisk?: PlannedDisk;
+export type PlannedNode = PlannerChange & NodeInPreview;
+
+interface NodeInPreview {
   /** One of the node's changes gives it another Kubernetes. */
   kubernetes?: { from: string; to: string };
   /** The release that it runs, if the run gives it another one. That is its way back. */
   ran?: ReleaseTarget;
-  /** It got that release outside of prox-ops, so the state has another one. */
-  isChangedManually?: true;
-  /** Properties that its VM has, and the state lacks. They are recorded before the first update. */
-  liveVm?: Record<string, unknown>;
-  /** A new VM would be the clone of another template. */
-  newTemplate?: true;
+  /** What its machine has, and the state lacks. */
+  unrecorded: {
+    /** It got `ran` outside of prox-ops. */
+    release?: true;
+    /** Properties of its VM. They are recorded before the first update. */
+    vm?: Record<string, unknown>;
+  };
   /**
    * Every resource of the node. Always target all of them: otherwise the engine recreates the others with old inputs.
    */
@@ -322,29 +311,25 @@ function isOwnResource(change: ResourceChange): boolean {
 export function plannedNode(name: string, resources: ResourceChange[]): PlannedNode {
   const vm = vmOf(resources);
   const inputs = vm?.after ?? vm?.before ?? {};
-  const oldVmId = vm?.before?.vmId ?? inputs.vmId;
   const to = talosReleaseOfVm(vm?.after) ?? releaseInPreview(resources, 'after')?.talos ?? '';
   const from = talosReleaseOfVm(vm?.before) ?? (vm?.before && releaseInPreview(resources, 'before')?.talos);
   const differences = vm ? differencesOf(vm, resources) : [];
   const [kubernetes] = differencesOfKind(differences, 'kubernetes');
   const [ran, next] = [releaseInPreview(resources, 'before'), releaseInPreview(resources, 'after')];
-  const action = neverJoined(resources) ? 'add' : isMissing(vm) ? 'finish' : actionFor(vm);
+  const method = methodInPreview(vm, resources);
   return {
     name,
     role: isControlPlaneVm(inputs, vm?.role) ? 'controlplane' : 'worker',
     ...(vm?.type === IDENTITY_TYPE && { metal: true }),
-    vmId: Number(inputs.vmId),
-    ...(action === 'replace' && oldVmId !== inputs.vmId && { oldVmId: Number(oldVmId) }),
-    ...(typeof vm?.before?.name === 'string' && { vmName: vm.before.name }),
-    ...(action === 'add' && halfBuiltVm(vm)),
-    ...joinedOn(resources),
-    ...storageOf(vm?.before),
+    ...method,
+    vmId: Number('nextVmId' in method ? vm?.before?.vmId : inputs.vmId),
+    vm: presentVm(method, vm?.before, resources, differences),
     ...plannedDisk(resources, actionFor(vm) === 'replace'),
     from,
     to,
-    action,
     differences,
-    ...(differencesOfKind(differences, 'vm').some(({ path }) => path === 'clone') && { newTemplate: true }),
+    againstNewVm: {},
+    unrecorded: {},
     ...(kubernetes && { kubernetes: { from: kubernetes.from, to: kubernetes.to } }),
     ...(ran && next && !isDeepStrictEqual(ran, next) && { ran }),
     urns: resources.map((change) => change.urn),
@@ -352,21 +337,33 @@ export function plannedNode(name: string, resources: ResourceChange[]): PlannedN
   };
 }
 
-function halfBuiltVm(vm: ResourceChange | undefined): Pick<PlannedNode, 'losesVm' | 'vmAddress'> {
-  if (vm?.type !== VM_TYPE || actionFor(vm) !== 'replace') return {};
-  const address = vmAddress(vm.before ?? {});
-  return { losesVm: true, ...(address !== undefined && { vmAddress: address }) };
+/** What the engine would do. The planner may still choose a gentler method. */
+function methodInPreview(vm: ResourceChange | undefined, resources: ResourceChange[]): Method {
+  const action = actionFor(vm);
+  if (neverJoined(resources))
+    return { action: 'add', ...(vm?.type === VM_TYPE && action === 'replace' && { losesVm: true }) };
+  if (isMissing(vm)) return { action: 'finish' };
+  const [id, nextId = id] = [vm?.before?.vmId, vm?.after?.vmId];
+  return action === 'replace' && (id ?? nextId) !== nextId ? { action, nextVmId: Number(nextId) } : { action };
 }
 
-function storageOf(vm: ResourceChange['before']): Pick<PlannedNode, 'vmStorage'> {
-  const [system] = Array.isArray(vm?.disks) ? (vm.disks as { datastoreId?: unknown }[]) : [];
-  return typeof system?.datastoreId === 'string' ? { vmStorage: system.datastoreId } : {};
-}
-
-function joinedOn(resources: ResourceChange[]): Pick<PlannedNode, 'vmHost' | 'vmAddress'> {
-  const ready = resources.find(({ type }) => type === NODE_READY_TYPE);
-  const { host, address } = (ready?.before?.node ?? {}) as Partial<NodeTarget>;
-  return { ...(host !== undefined && { vmHost: host }), ...(address !== undefined && { vmAddress: address }) };
+/** @param inputs of the VM in the state. */
+function presentVm(
+  method: Method,
+  inputs: ResourceChange['before'],
+  resources: ResourceChange[],
+  differences: Difference[],
+): PresentVm {
+  const joined = resources.find(({ type }) => type === NODE_READY_TYPE)?.before?.node as NodeTarget | undefined;
+  const address = joined?.address ?? (losesBegunVm(method) ? vmAddress(inputs ?? {}) : undefined);
+  const storage = valueAt(inputs, ['disks', 0, 'datastoreId']);
+  return {
+    ...(typeof inputs?.name === 'string' && { name: inputs.name }),
+    ...(joined?.host !== undefined && { host: joined.host }),
+    ...(typeof storage === 'string' && { storage }),
+    ...(address !== undefined && { address }),
+    ...(differencesOfKind(differences, 'vm').some(({ path }) => path === 'clone') && { hasOldTemplate: true }),
+  };
 }
 
 /** Its VM was deleted manually, and `pulumi refresh` removed it from the state. */

@@ -26,7 +26,7 @@ export function withDrawbacks<T extends PlannerChange>(
     const options = optionsOf(node.name);
     const { hasKubeSpan, ...others } = drawbacksOf(node.name, options && lostOptions(sources, plan, options));
     const keepsAddress = !node.differences.some(({ kind }) => kind === 'address');
-    return { ...node, ...others, ...(hasKubeSpan && keepsAddress && { hasKubeSpan }) };
+    return { ...node, againstNewVm: { ...others, ...(hasKubeSpan && keepsAddress && { hasKubeSpan }) } };
   });
 }
 

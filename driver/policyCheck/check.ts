@@ -7,7 +7,6 @@ import { CommandError } from '../run/exit';
 import type { PolicyName } from '../../config/shapes/policies';
 import { planChanges } from '../../config/planner/planner';
 import { planFrom, planRoll, type PlannedNode, type Plan, type Preview } from '../plan/rollPlan';
-import { pendingNodes } from '../plan/readPlan';
 import { refuseRenamedNodes } from '../plan/renamedNodes';
 import { CHANGE_POLICIES, type ChangePolicyConfig, type PendingChanges } from './changePolicies';
 import { FindingCollector, type PolicyMessage } from '../engine/policyPacks/policyFindings';
@@ -16,6 +15,7 @@ import { OWN_PACK } from '../engine/policyPacks/policyPacks';
 import { usersLosses, type UsersLoss } from '../engine/state/usersResources';
 import { asRolledOut, plannedChanges, type PlannedChange } from './plannedChanges';
 import type { StackView } from '../engine/view';
+import { pendingNodes } from '../plan/pendingNodes';
 
 /** The results of all policies for the pending changes of a stack. */
 export interface PolicyReport {

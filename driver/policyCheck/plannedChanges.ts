@@ -2,7 +2,7 @@ import { isTouched, type ResourceChange } from '../engine/pulumi/changes';
 import { VM_TYPE } from '../engine/state/state';
 import type { PlannedNode, Preview } from '../plan/rollPlan';
 import type { PolicyCheck } from '../run/results';
-import { effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
+import { effectsOf, isVmGone } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 export const ACTIONS = ['replace', 'delete', 'create', 'update', 'other'] as const;
 
@@ -48,6 +48,6 @@ export function asRolledOut(
 function withMethod(change: ResourceChange, planned: PlannedNode[]): ResourceChange {
   const isReplaced = change.ops.some((op) => op.includes('replace'));
   if (planned.every((one) => effectsOf(one).vm === 'kept')) return isReplaced ? { ...change, ops: ['update'] } : change;
-  const getsNewVm = planned.some(({ action, isVmGone }) => action === 'replace' || (isVmGone && action !== 'remove'));
+  const getsNewVm = planned.some((one) => one.action === 'replace' || (isVmGone(one) && one.action !== 'remove'));
   return getsNewVm && change.type === VM_TYPE ? { ...change, ops: ['replace'] } : change;
 }

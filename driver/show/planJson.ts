@@ -6,6 +6,7 @@ import { vmEffects } from '../plan/vmEffects';
 import type { Plan as PublicPlan } from '../run/results';
 import { whyOf } from './reasons';
 import { usersLossesJson } from './usersResources';
+import { nextVmIdOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** Version of the output of `prox-ops plan --json` (docs/commands.md). Increase it when the meaning of a field changes. */
 const JSON_VERSION = 1;
@@ -14,7 +15,9 @@ export function planJson(stack: string, plan: Plan, report: PreflightReport): ob
   const brief = ({ urn, ops }: { urn: string; ops: string[] }) => ({ urn, ops });
   const nodes = plan.nodes.map((node, index) => ({
     order: index + 1,
-    ...pick(node, ['name', 'role', 'vmId', 'from', 'to', 'action']),
+    ...pick(node, ['name', 'role']),
+    vmId: nextVmIdOf(node),
+    ...pick(node, ['from', 'to', 'action']),
     why: whyOf(node),
     watch: node.watch,
     expected: report.expected[node.name],

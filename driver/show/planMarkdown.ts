@@ -22,6 +22,7 @@ import {
   storagePlanLines,
   watchLines,
 } from './planView';
+import { nextVmIdOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** Formats the plan for a pull request comment and a step summary. Blockers come first. */
 export function planMarkdown(stack: string, plan: Plan, report: PreflightReport): string {
@@ -68,11 +69,20 @@ function headline(plan: Plan, report: PreflightReport): string {
 
 function nodesTable(planned: PlannedNode[], { expected }: PreflightReport): string {
   const rows = planned.map((node, index) => {
-    const { name, role, vmId, from, to } = node;
+    const { name, role, from, to } = node;
     const action = shownAction(node);
     const { ms } = expected[name] ?? {};
     const expectedText = ms === undefined ? 'unknown' : duration(ms);
-    return [`${index + 1}`, name, role, `${vmId || ''}`, fromTo(from, to), action, reasonsText(node), expectedText];
+    return [
+      `${index + 1}`,
+      name,
+      role,
+      `${nextVmIdOf(node) || ''}`,
+      fromTo(from, to),
+      action,
+      reasonsText(node),
+      expectedText,
+    ];
   });
   return markdownTable(['', 'Node', 'Role', 'VM', 'Talos', 'Action', 'Why', 'Expected'], rows);
 }

@@ -15,7 +15,15 @@ import { isDowngrade } from './direction';
 import { usersLosses } from '../engine/state/usersResources';
 import { usersLossLines } from './usersResources';
 import { blockerLines, warningLines } from './findings';
-import { changesSettings, effectsOf, deletesVm } from '@prox-ops/operations/runtime/contract/nodeChange';
+import {
+  changesSettings,
+  effectsOf,
+  deletesVm,
+  isVmGone,
+  nextVmIdOf,
+  partOf,
+  losesBegunVm,
+} from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** Formats the plan for the terminal. Without a preflight report, it has no expected times, blockers and warnings. */
 export function planText(plan: Plan, report?: PreflightReport, parallel = report?.parallelPlan?.parallel ?? 1): string {
@@ -113,18 +121,12 @@ function remainingText(remaining: Plan['remaining']): string {
 function nodesTable(nodes: PlannedNode[]): string {
   const hasKubernetes = nodes.some((node) => kubernetesText(node) !== '');
   const rows = nodes.map((node, index) => {
-    const { name, role, vmId, from, to, action, part } = node;
+    const { name, role, from, to, action } = node;
+    const part = partOf(node);
     const releases = hasKubernetes
       ? [action === 'kubernetes' || from === to ? '' : fromTo(from, to), kubernetesText(node)]
       : [fromTo(from, to)];
-    return [
-      index + 1,
-      name,
-      role,
-      vmId || '',
-      ...releases,
-      action === 'kubernetes' && part ? `update ${part}` : shownAction(node),
-    ];
+    return [index + 1, name, role, nextVmIdOf(node) || '', ...releases, part ? `update ${part}` : shownAction(node)];
   });
   return textTable(
     ['', 'node', 'role', 'VM', ...(hasKubernetes ? ['Talos', 'Kubernetes'] : ['release']), 'action'],
@@ -146,13 +148,13 @@ function reasonLines(nodes: PlannedNode[]): string[] {
   return groups.map(([why, same]) => wrapped(`${same.map(({ name }) => name).join(', ')}: ${why}.`, undefined, 2));
 }
 
-function hasVm({ isVmGone, isVmDeleted, lacksSystemDisk }: PlannedNode): boolean {
-  return !isVmDeleted && (!isVmGone || lacksSystemDisk === true);
+function hasVm({ vm: { loss } }: PlannedNode): boolean {
+  return loss !== 'deleted' && loss !== 'gone';
 }
 
 export function orderText(nodes: PlannedNode[], parallel: number): string {
   const withVm = nodes.filter((node) => !node.metal && hasVm(node));
-  const deleted = namesOf(withVm.filter((node) => node.losesVm || deletesVm(node)));
+  const deleted = namesOf(withVm.filter((node) => losesBegunVm(node) || deletesVm(node)));
   const kept = namesOf(withVm.filter((one) => effectsOf(one).vm === 'kept')).filter((name) => !deleted.includes(name));
   const pace = parallel < 2 ? 'one at a time' : `up to ${parallel} workers at the same time when it is safe`;
   return [
@@ -182,9 +184,9 @@ export function watchLines(nodes: PlannedNode[]): string[] {
 
 type ShownAction = PlannedNode['action'] | 'downgrade';
 
-export function shownAction({ action, from, to, isVmGone }: PlannedNode): ShownAction {
+export function shownAction({ action, from, to, vm }: PlannedNode): ShownAction {
   // To the engine, a VM that the state has forgotten looks like an interrupted replacement.
-  if (isVmGone && action === 'finish') return 'replace';
+  if (isVmGone({ vm }) && action === 'finish') return 'replace';
   return action === 'upgrade' && isDowngrade(from, to) ? 'downgrade' : action;
 }
 

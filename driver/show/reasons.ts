@@ -2,20 +2,21 @@ import type { PlannerChange } from '../../config/planner/change';
 import { methodOf, type Difference, type SizeChange } from '../../config/planner/differences';
 import { reasonOf } from '../../config/planner/reasons';
 import { topProperty } from '../../config/planner/vmProperties';
-import { effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
+import { effectsOf, isVmGone, partOf, losesBegunVm } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 const PARTS = { 'control plane': 'API server, controller manager, scheduler', kubelet: 'kubelet' };
 
 /** Why a node changes, as `plan --json` and the event log have it. */
 export function whyOf(node: PlannerChange, wordsFor: (one: Difference) => string | string[] = reasonOf): string[] {
-  const { action, differences, choice = [], part } = node;
-  if (node.losesVm) return ['has not joined yet', 'its half-built VM is replaced'];
+  const { action, differences, choice = [] } = node;
+  const part = partOf(node);
+  if (losesBegunVm(node)) return ['has not joined yet', 'its half-built VM is replaced'];
   if (action === 'add' || action === 'remove')
     return [action === 'add' ? 'has not joined yet' : 'not in the stack file'];
   const shown = differences.filter((one) => effectsOf(node).vm === 'kept' || (action !== 'finish' && isAboutVm(one)));
   const why = [...new Set(shown.flatMap(wordsFor))].map((text) => (part ? `${text}: ${PARTS[part]}` : text));
-  if (node.isVmGone && effectsOf(node).vm !== 'kept')
-    return [node.lacksSystemDisk ? 'its VM has lost its system disk' : 'its VM no longer exists', ...why];
+  if (isVmGone(node) && effectsOf(node).vm !== 'kept')
+    return [node.vm.loss === 'system disk' ? 'its VM has lost its system disk' : 'its VM no longer exists', ...why];
   const none =
     effectsOf(node).vm === 'kept'
       ? 'it already has what was edited, so nothing restarts'

@@ -17,10 +17,10 @@ import {
   VM_TYPE,
 } from '../../driver/engine/state/state';
 import { configurationsOf } from '../../driver/plan/machines/render';
-import { pendingNodes } from '../../driver/plan/readPlan';
 import { planFrom, type Plan } from '../../driver/plan/rollPlan';
 import { renderMachine } from '../../driver/stack/renderMachine';
 import { differingPaths, keeping, touches } from '../simulation/engine/vmDiff';
+import { pendingNodes } from '../../driver/plan/pendingNodes';
 
 /*
  * A plan without an engine or a cluster. The VMs have the arguments and the options of the real component, talosctl renders the machine

@@ -71,15 +71,17 @@ function forCluster(row: VersionRow, config: StackConfig, releases: string[]): V
   const next = row.next?.map((step): NextStep => {
     const to = step.releases.replace(/x$/, '999');
     const differences = [{ kind, from, to } as const];
-    const pending = planCluster(config).nodes.map(({ name, role, metal }): PlannerChange => ({
+    const pending = planCluster(config).nodes.map(({ name, role, metal, vmId }): PlannerChange => ({
       name,
       role,
+      vmId,
+      vm: {},
       from,
       to,
       action: 'replace',
       differences,
       ...(metal && { metal: true }),
-      ...drawbacksOf(name),
+      againstNewVm: drawbacksOf(name),
     }));
     const replaces = planChanges(pending, config, {}).nodes.some(({ action }) => action === 'replace');
     const newest = kind === 'talos' ? semver.maxSatisfying(releases, step.releases) : null;

@@ -17,6 +17,7 @@ import { BuildWatch } from './buildWatch';
 import { type FirstBuildClients, firstBuildClients, type JoinProgress, readJoinProgress } from './machines';
 import type { PlannedBuild } from './planBuild';
 import { hasUnrecordedEtcd, isConfigured } from './survey';
+import { losesBegunVm } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** Updates the whole stack. */
 type Update = (options: Pick<UpdateOptions, 'replace' | 'run' | 'onEvent'>) => Promise<void>;
@@ -27,12 +28,12 @@ export async function build(run: Run, config: StackConfig, planned: PlannedBuild
   const { plan, first } = planned;
   const added = plan.nodes.filter(({ action }) => action === 'add');
   if (added.length === 0) return update({});
-  for (const { name } of added.filter(({ losesVm }) => losesVm))
+  for (const { name } of added.filter(losesBegunVm))
     log.notice(name, 'Its half-built VM will be deleted, and the node gets a new one.');
   if (first?.etcd === 'empty') await clearForBootstrap(run, config, planned);
   if (first?.etcd === 'runs') await recordRunningEtcd(run, config);
   const state = await readState(stack);
-  const blank = added.filter(({ name, losesVm, metal }) => losesVm || !(metal || isConfigured(name, state)));
+  const blank = added.filter((node) => losesBegunVm(node) || !(node.metal || isConfigured(node.name, state)));
   const replace = added.flatMap(({ forced }) => forced ?? []);
   const options = {
     ...(replace.length > 0 && { replace }),

@@ -89,7 +89,7 @@ async function correctedWorkers(
 async function withNewVms({ stack }: Session, plan: Plan, names: string[], state: StackState): Promise<Plan> {
   const nodes = plan.nodes.map((node): PlannedNode => {
     const vm = names.includes(node.name) ? state.ofNode(node.name).find(({ type }) => type === VM_TYPE) : undefined;
-    return vm ? { ...node, forced: vm.urn, losesVm: true } : node;
+    return vm ? { ...node, action: 'add', forced: vm.urn, losesVm: true } : node;
   });
   return { ...plan, nodes, deletions: await readDeletions(stack, state, { ...plan, nodes }) };
 }

@@ -17,6 +17,7 @@ import type { BegunMachine, HalfBuilt } from './halfBuilt';
 import { type FirstBuildClients, firstBuildClients } from './machines';
 import { isClusterInUse } from '@prox-ops/operations/vm/inCluster';
 import { clusterPorts } from '../../engine/access/ports';
+import { losesBegunVm } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** Asks the machines that earlier runs of a first build have left. */
 export async function surveyBuild(
@@ -79,7 +80,7 @@ export function isConfigured(node: string, state: StackState): boolean {
 }
 
 export function plannedFor(name: string, { nodes, changes }: Preview): 'configure' | 'delete' | undefined {
-  if (nodes.some((node) => node.name === name && (node.losesVm || node.action === 'remove'))) return 'delete';
+  if (nodes.some((node) => node.name === name && (losesBegunVm(node) || node.action === 'remove'))) return 'delete';
   const configuration = changes.find(({ node, type }) => node === name && type === CONFIGURATION_TYPE);
   return configuration?.paths?.includes('machineConfigurationInput') ? 'configure' : undefined;
 }

@@ -100,12 +100,12 @@ export async function inspectCluster(
 function requestOf(live: LiveCluster, target: TargetReleases, action: 'upgrade' | 'replace'): PreflightRequest {
   const { nodes, settings, linstorController } = live;
   const changes = nodes.map(({ name, role, address, talos, kubernetes }): NodeChange => ({
-    ...{ name, role, address, action },
+    ...{ name, role, address, action, from: undefined, edits: ['configuration'], alwaysEvacuates: false },
     ...((target.talos ?? target.kubernetes) !== undefined && { release: { talos, kubernetes, ...target } }),
 
     dataDisk: { custody: assumedCustody(name, live), change: 'replace' },
     // Only the checks of Proxmox read these.
-    ...{ vmId: 0, hardware: { cores: 0, memory: 0, disks: [], bridges: [] }, pci: [] },
+    ...{ vmId: 0, vm: {}, wanted: 'unknown' },
   }));
   return { changes, prepare: [], settings, ...(linstorController && { linstorController }) };
 }

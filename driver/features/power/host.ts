@@ -15,7 +15,6 @@ import type { StackConfig } from '../../../config/schema';
 import { connectCluster } from '../../engine/access/access';
 import type { Permissions } from '../../engine/pulumi/engine';
 import { preflightReport } from '../../plan/preflightReport';
-import { absenceOf } from '../../plan/preflightRequest';
 import { readRolloutContext } from '../../plan/rolloutContext';
 import { cleanUpAfterCrash } from '../../rollout/cluster/rolloutStatus';
 import { isOtherRunActive, leaseIn, refuseDrainedHost, tryReadLease } from '../../rollout/common/lease';
@@ -34,6 +33,7 @@ import { StackView } from '../../engine/view';
 import { bySeverity } from '../../run/publishedFindings';
 import { isActive } from '../../engine/access/ports';
 import { EMPTY_PLAN } from '../../plan/rollPlan';
+import { absencesOf } from '../../plan/preflightRequest';
 
 export interface HostPlan {
   /** The nodes whose VMs are on the host, in the order in which they leave. */
@@ -55,8 +55,12 @@ export async function readHostPlan(stack: Stack, host: string): Promise<HostPlan
   const nodes = nodesOfHost(snapshot, host, all);
   // A drain that was interrupted causes problems itself. Its steps check everything again.
   if (nodes.length > 0 && leaseIn(context)?.host === host) return { nodes, findings: [] };
-  const changes = nodes.map((node) => absenceOf({ ...node, host }, 'restart', state.releaseOf(node.name)?.talos ?? ''));
-  const report = await preflightReport(stack, { ...EMPTY_PLAN, command: 'host drain', host, nodes: changes }, context);
+  const away = nodes.map((node) => ({ node: { ...node, host }, talos: state.releaseOf(node.name)?.talos ?? '' }));
+  const report = await preflightReport(
+    stack,
+    { ...EMPTY_PLAN, command: 'host drain', host, ...absencesOf('restart', away) },
+    context,
+  );
   return { nodes, findings: [...report.blockers, ...report.warnings] };
 }
 

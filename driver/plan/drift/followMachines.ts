@@ -57,7 +57,7 @@ export function followMachine(node: PlannedNode, machine: FollowedMachine): Plan
   const hasSome =
     node.differences.some((one) => !followed.differences.includes(one)) || recorded.node.home !== undefined;
   const isLeft =
-    followed.differences.some((one) => methodOf(one) !== 'none') || (followed.vmHost ?? wanted.host) !== wanted.host;
+    followed.differences.some((one) => methodOf(one) !== 'none') || (followed.vm.host ?? wanted.host) !== wanted.host;
   // No strategy replaces a machine that has everything already.
   return hasSome && !isLeft && !followed.forced ? { ...followed, action: 'apply' } : followed;
 }
@@ -65,11 +65,11 @@ export function followMachine(node: PlannedNode, machine: FollowedMachine): Plan
 function onLiveHost(node: PlannedNode, { sides: { wanted, recorded, live } }: FollowedMachine): PlannedNode {
   const { host, home = host } = recorded.node;
   const now = live.row?.node ?? host;
-  if (now === home) return { ...node, ...(node.vmHost !== undefined && { vmHost: now }) };
+  if (now === home) return node.vm.host === undefined ? node : { ...node, vm: { ...node.vm, host: now } };
   const differences = node.differences.filter(
     (one) => !(now === wanted.host && one.kind === 'vm' && one.path === 'nodeName'),
   );
-  const moved = { ...node, differences, vmHost: now };
+  const moved = { ...node, differences, vm: { ...node.vm, host: now } };
   // The preview has compared the stack file with the host in the state, which the VM may have left.
   if (!node.dataDisk || (node.dataDisk.change === 'drop' && node.dataDisk.custody !== 'held')) return moved;
   const change = wanted.dataDisks.length > 0 ? changeOfHost({ host: now, home }, wanted.host) : 'drop';
@@ -78,8 +78,8 @@ function onLiveHost(node: PlannedNode, { sides: { wanted, recorded, live } }: Fo
 
 /** A person may have moved its system disk. */
 function onLiveStorage(node: PlannedNode, { sides: { live } }: FollowedMachine): PlannedNode {
-  const vmStorage = live.options?.[SYSTEM_DISK]?.['storage'];
-  return vmStorage === undefined ? node : { ...node, vmStorage };
+  const storage = live.options?.[SYSTEM_DISK]?.['storage'];
+  return storage === undefined ? node : { ...node, vm: { ...node.vm, storage } };
 }
 
 /** Leaves out the parts of its wanted release that the machine runs already. */
@@ -124,7 +124,15 @@ function withOtherTalos(
   // To the engine, nothing may differ.
   const forced = node.action !== 'replace' && vm && { forced: vm.urn };
   const ran = { ...recorded.release, talos, schematic };
-  return { ...node, action: 'replace', ...forced, from: talos, ran, isChangedManually: true, differences };
+  return {
+    ...node,
+    action: 'replace',
+    ...forced,
+    from: talos,
+    ran,
+    unrecorded: { ...node.unrecorded, release: true },
+    differences,
+  };
 }
 
 /** The parts of a control plane get a new Kubernetes before its kubelet, and after it if someone updates them manually. */
@@ -171,7 +179,9 @@ function withLiveVm(node: PlannedNode, { sides: { recorded, live }, undone, reso
     const sizes = [{ of: setting as SizeChange['of'], from: from / unit, to: to / unit }];
     differences.push({ kind: 'vm', path: `${property}.${key}`, method: 'restart', sizes });
   }
-  return isDeepStrictEqual(liveVm, {}) ? node : { ...node, differences, liveVm };
+  return isDeepStrictEqual(liveVm, {})
+    ? node
+    : { ...node, differences, unrecorded: { ...node.unrecorded, vm: liveVm } };
 }
 
 /** Another storage needs a new VM, unless the system disk is already on it. */
@@ -187,7 +197,7 @@ function withMovedSystemDisk(
   const isAll = vmDifferences(plannedOptions({ disks }), plannedOptions({ disks: after['disks'] })).length === 0;
   const isDone = (path: string): boolean => path === 'disks[0].datastoreId' || (isAll && path === 'disks');
   const differences = node.differences.filter((one) => one.kind !== 'vm' || !isDone(one.path));
-  return { ...node, differences, liveVm: { ...node.liveVm, disks } };
+  return { ...node, differences, unrecorded: { ...node.unrecorded, vm: { ...node.unrecorded.vm, disks } } };
 }
 
 /** Proxmox gives a disk to its holder only while the VM is off. A replacement does that, too. */

@@ -50,7 +50,7 @@ export function findingsOfPlan(
       return own.some(replacesVm) && (of === 'image' || manual.topic === 'proxmox') ? [] : manual;
     const isAccepted = isAcceptedLoss(config, manual.difference);
     if (isAccepted && own.length > 0) return [];
-    const host = own.find(replacesVm)?.vmHost;
+    const host = own.find(replacesVm)?.vm.host;
     const isLeft = host !== undefined && host !== sides.get(node)?.wanted.host;
     if (manual.action === 'move-data-disk' && isLeft) return beforeOtherHost(manual, host);
     if (isProtectedBy(own, manual)) return [];

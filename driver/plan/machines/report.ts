@@ -39,7 +39,7 @@ import { unanswered } from '../unanswered';
 import { talosIn } from '../../engine/access/clients';
 import type { Sides } from '../drift/sides';
 import { readImage } from './image';
-import { changesSettings } from '@prox-ops/operations/runtime/contract/nodeChange';
+import { changesSettings, isVmGone } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 interface MachineReport {
   differences: MachineDifference[];
@@ -125,7 +125,7 @@ async function compareAll(stack: ReadableStack, plan: Plan, context: RolloutCont
     if (failure !== undefined && isReady && mayBlock)
       report.findings.push(...unanswered(context, node, 'which settings would be lost', failure));
     // The machine of a node that an earlier run has left out of service may be gone already.
-    else if (reading.unread !== undefined && !isOut && !entries.some(({ isVmGone }) => isVmGone))
+    else if (reading.unread !== undefined && !isOut && !entries.some(isVmGone))
       report.findings.push(unread(node, reading.unread));
   }
   const added = plan.nodes.flatMap(({ name, action }) => (action === 'add' ? name : []));

@@ -1,8 +1,9 @@
 import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findings/finding';
 import { differencesOfKind } from '../../../config/planner/differences';
 import type { PlannedNode } from '../rollPlan';
+import type { Method } from '@prox-ops/operations/runtime/contract/nodeChange';
 
-type Planned = Pick<PlannedNode, 'name' | 'role' | 'action' | 'part' | 'differences'>;
+type Planned = Pick<PlannedNode, 'name' | 'role' | 'differences'> & Method;
 
 /** The pause of the only API server in a change without a drain. One with a drain has its own warning. */
 export function apiRestart(nodes: Planned[], controlPlanes: number): Finding[] {
@@ -12,8 +13,9 @@ export function apiRestart(nodes: Planned[], controlPlanes: number): Finding[] {
   return [findingsAbout('node').warning('only-api-server', { node, object: 'the Kubernetes API', message })];
 }
 
-function restartsApiServer({ action, part, differences }: Planned): boolean {
-  if (action === 'kubernetes') return part !== 'kubelet';
+function restartsApiServer(change: Planned): boolean {
+  const { action, differences } = change;
+  if (action === 'kubernetes') return change.part !== 'kubelet';
   return (
     action === 'apply' &&
     differencesOfKind(differences, 'setting').some(({ name }) => name.startsWith('cluster.apiServer.'))

@@ -8,7 +8,7 @@ import type { StackConfig } from '../../../config/schema';
 
 const { warning } = findingsAbout('node');
 
-type Change = Pick<NodeChange, 'name' | 'role' | 'address' | 'vmAddress'> & Partial<Pick<NodeChange, 'action'>>;
+type Change = Pick<NodeChange, 'name' | 'role' | 'address' | 'vm'> & Partial<Pick<NodeChange, 'action'>>;
 
 /** Changes of the control plane whose own address is the endpoint of the Kubernetes API. */
 export function endpointFindings(
@@ -16,13 +16,14 @@ export function endpointFindings(
   { cluster, nodes }: Pick<StackConfig, 'cluster' | 'nodes'>,
 ): Finding[] {
   const { vip, endpoint } = cluster;
-  const change = changes.find(({ name, role, action, vmAddress }) => {
+  const change = changes.find(({ name, role, action, vm: { address: vmAddress } }) => {
     if (action === 'add' || role !== 'controlplane' || vmAddress === undefined) return false;
     const ipv6 = ipv6Of({ cluster }, { ...nodes[name], address: vmAddress });
     return endpoint === undefined ? vip === undefined : [vmAddress, ipv6].includes(hostOf(endpoint));
   });
   if (!change) return [];
-  const { name: node, address, vmAddress = '' } = change;
+  const { name: node, address } = change;
+  const vmAddress = change.vm.address ?? '';
   const about = { node, object: `endpoint ${vmAddress}` };
   // The other nodes get their new configuration only after the last replacement.
   if (address !== vmAddress) return [lostEndpoint(node, vmAddress, address)];

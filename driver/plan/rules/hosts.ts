@@ -12,7 +12,7 @@ import {
 } from '@prox-ops/operations/preflight/rules/proxmox/failover';
 import { fewerHostsFindings } from '@prox-ops/operations/preflight/rules/storage/fewerHosts';
 import { hostLossFindings } from '@prox-ops/operations/preflight/rules/storage/hostLoss';
-import type { NodeChange } from '@prox-ops/operations/preflight/request';
+import { type NodeChange, wantedDisksOf } from '@prox-ops/operations/preflight/request';
 import type { ClusterSnapshot } from '@prox-ops/operations/preflight/snapshot';
 import { onError } from '@prox-ops/operations/runtime/errors';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
@@ -109,10 +109,10 @@ function presentHost({ host, config = {} }: NodeVm, { storages }: ProxmoxSite): 
 }
 
 function nextHost(change: NodeChange, { site, hosts }: Layout): NodeHost {
-  const { name, host, hardware } = change;
+  const { name, host } = change;
   const now = hosts.get(name);
   const next = host ?? now?.host ?? '';
-  const [system = false, ...data] = hardware.disks.map(({ storage }) =>
+  const [system = false, ...data] = wantedDisksOf(change).map(({ storage }) =>
     site.storages.some((one) => one.name === storage && one.host === next && one.shared),
   );
   // A disk that is kept stays on its storage, whatever the stack file says.

@@ -4,6 +4,7 @@ import { command, person, withText } from '@prox-ops/operations/runtime/findings
 import type { PlannerChange } from '../../../config/planner/change';
 import { needNewVm, planChanges } from '../../../config/planner/planner';
 import type { StackConfig } from '../../../config/schema';
+import { isVmGone } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 const { warning } = findingsAbout('node');
 
@@ -17,7 +18,7 @@ export function kubeSpanFindings(config: StackConfig, nodes: readonly PlannerCha
       ? 'The run waits long enough for that.'
       : `To wait that long: ${withSetting(`rollout.nodeReadyTimeout=${OUTLASTS_OLD_ENTRY}`)}`;
   return nodes
-    .filter(({ hasKubeSpan }) => hasKubeSpan)
+    .filter(({ againstNewVm }) => againstNewVm.hasKubeSpan)
     .map((node) =>
       warning('kubespan-stale-entry', {
         node: node.name,
@@ -31,6 +32,6 @@ export function kubeSpanFindings(config: StackConfig, nodes: readonly PlannerCha
 }
 
 function canKeepVm(config: StackConfig, node: PlannerChange): boolean {
-  if (node.action !== 'replace' || node.isVmGone || needNewVm(node).length > 0) return false;
+  if (node.action !== 'replace' || isVmGone(node) || needNewVm(node).length > 0) return false;
   return planChanges([node], config, { strategy: 'in-place' }).impossible.length === 0;
 }

@@ -6,18 +6,19 @@ import { differencesOfKind } from '../../../config/planner/differences';
 import type { ResourceChange } from '../../engine/pulumi/changes';
 import { NODE_READY_TYPE } from '../../engine/state/state';
 import type { PlannedNode } from '../rollPlan';
+import type { Method } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 interface Planned {
-  nodes: Pick<PlannedNode, 'name' | 'action' | 'part' | 'differences'>[];
+  nodes: (Pick<PlannedNode, 'name' | 'differences'> & Method)[];
   changes?: Pick<ResourceChange, 'type' | 'node' | 'before' | 'after'>[];
 }
 
 /** The nodes whose kubelet restarts without a drain, grouped by when. */
 function restartingKubelets({ nodes, changes = [] }: Planned): string[][] {
-  const restarts = ({ action, part, differences }: Planned['nodes'][number]): boolean =>
-    action === 'apply'
+  const restarts = ({ differences, ...method }: Planned['nodes'][number]): boolean =>
+    method.action === 'apply'
       ? differencesOfKind(differences, 'setting').some(({ name }) => name.startsWith('machine.kubelet.'))
-      : action === 'kubernetes' && part !== 'control plane';
+      : method.action === 'kubernetes' && method.part !== 'control plane';
   // The kubelet of a worker has its taints as a setting. Nodes without another change get them in one update.
   const tainted = changes.flatMap(({ type, node, before, after }) =>
     type === NODE_READY_TYPE && node && before && after && !isDeepStrictEqual(before['taints'], after['taints'])

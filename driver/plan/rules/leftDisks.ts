@@ -16,6 +16,7 @@ import { howToRestoreDisk, newVm } from '@prox-ops/operations/runtime/findings/d
 import { isRecordedAsSafe } from '@prox-ops/operations/dataDisk/custody';
 import { planKeepsDisk } from '@prox-ops/operations/preflight/rules/storage/plannedFate';
 import type { StackAndState } from '../../engine/view';
+import { isVmGone } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 const { warning } = findingsAbout('storage');
 
@@ -24,7 +25,7 @@ const { warning } = findingsAbout('storage');
  * lost by that have their own blockers.
  */
 export function leftDiskFindings(
-  nodes: Pick<PlannedNode, 'name' | 'action' | 'isVmGone' | 'dataDisk'>[],
+  nodes: Pick<PlannedNode, 'name' | 'action' | 'vm' | 'dataDisk'>[],
   { config, state }: StackAndState,
   storages: ProxmoxSite['storages'],
 ): Finding[] {
@@ -40,10 +41,10 @@ export function leftDiskFindings(
       return [warning('data-disk-left', { node: name, object: 'data disk', message, next })];
     };
     const own = nodes.find((node) => node.name === name);
-    if (own?.isVmGone && !storages.some((storage) => storage.host === host))
+    if (own && isVmGone(own) && !storages.some((storage) => storage.host === host))
       return planKeepsDisk(own) || own.action === 'remove' ? [] : [emptyDisk(name, host)];
     // Its VM has taken the disk that it owned with it.
-    if (own?.isVmGone && state.custodyOf(name) === 'ownedByVm') return [];
+    if (own && isVmGone(own) && state.custodyOf(name) === 'ownedByVm') return [];
     const actions = nodes.filter((node) => node.name === name).map(({ action }) => action);
     if (actions.includes('remove'))
       return left(`The data disk of ${name} is not deleted with the node. It stays on ${host}, and no VM uses it.`);
@@ -81,11 +82,11 @@ export function withWayToOtherHost(
 ): Finding[] {
   const owners = recordedNodes(state).filter(isRecordedAsSafe);
   return findings.map((one) => {
-    const { host, vmHost, isVmGone } = changes.find(({ name }) => name === one.node) ?? {};
-    const from = site?.hosts.find(({ name }) => name === vmHost)?.name;
+    const { host, vm = {} } = changes.find(({ name }) => name === one.node) ?? {};
+    const from = site?.hosts.find(({ name }) => name === vm.host)?.name;
     const owner = owners.find(({ name }) => name === one.node);
     if (one.code !== 'last-copy' || !owner || from === undefined || (host ?? from) === from) return one;
-    if (!isVmGone) return { ...one, next: person(takingAlong() + (one.next?.text ?? '')) };
+    if (!isVmGone({ vm })) return { ...one, next: person(takingAlong() + (one.next?.text ?? '')) };
     const undo = firstOn(owner.name, from, 'give the node a VM with that disk', (lead) =>
       newVm(lead, [{ node: owner.name, is: 'vm gone' }]),
     );

@@ -15,6 +15,7 @@ import { GIB } from '@prox-ops/operations/runtime/sizes';
 import { furtherStorages } from './leftDisks';
 import type { PlannedNode } from '../rollPlan';
 import type { StackAndState } from '../../engine/view';
+import { isVmGone } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -28,12 +29,14 @@ export async function strandedDiskFindings(
   nodes: PlannedNode[],
   { config, state }: StackAndState,
 ): Promise<Finding[]> {
-  const lost = nodes.filter(({ isVmGone, vmHost }) => isVmGone && !site.hosts.some(({ name }) => name === vmHost));
+  const lost = nodes.filter((node) => isVmGone(node) && !site.hosts.some(({ name }) => name === node.vm.host));
   if (lost.length === 0) return [];
   const { nodes: planned, templates } = planCluster(config);
   const findings: Finding[] = [];
   let spareId = 100;
-  for (const { name, vmHost = '', vmId } of lost) {
+  for (const node of lost) {
+    const { name, vmId } = node;
+    const vmHost = node.vm.host ?? '';
     const next = planned.find((one) => one.name === name);
     // A next host that is missing or off has its own finding.
     if (!next?.dataDisks.length || !isHostOnline(site, next.host)) continue;

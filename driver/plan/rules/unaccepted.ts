@@ -16,6 +16,7 @@ import { configurationsOf, type NextConfiguration } from '../machines/render';
 import type { PlannedNode } from '../rollPlan';
 import type { RuleInput } from './ruleInput';
 import { talosIn } from '../../engine/access/clients';
+import { isVmGone } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 const { blocker, warning } = findingsAbout('node');
 
@@ -23,7 +24,7 @@ type Replaced = Pick<PlannedNode, 'name' | 'role' | 'to'>;
 
 /** A new VM gets its configuration after the old one is gone. So a running node must accept it first, or the plan says that none has. */
 export async function unacceptedFindings({ stack, config, state, nodes }: RuleInput): Promise<Finding[]> {
-  const due = nodes.filter((node) => !node.isVmGone && mayHaveNewParts(config, node));
+  const due = nodes.filter((node) => !isVmGone(node) && mayHaveNewParts(config, node));
   if (due.length === 0) return [];
   const talos = talosIn(stack, state);
   return askBeforeDeletion(talos, state, due, configurationsOf(stack, config, state));

@@ -1,6 +1,6 @@
 import { type ProxmoxSite, strangerAt } from '@prox-ops/operations/clients/proxmox/inventory';
-import { isUnbuilt, waitsForCluster } from '@prox-ops/operations/runtime/contract/nodeChange';
-import type { NodeChange } from '@prox-ops/operations/preflight/request';
+import { isUnbuilt, waitsForCluster, nextVmIdOf } from '@prox-ops/operations/runtime/contract/nodeChange';
+import { type NodeChange, wantedVmOf, wantedDisksOf } from '@prox-ops/operations/preflight/request';
 import { ignoreProxmoxError } from '@prox-ops/operations/preflight/rules/storage/dataDisks';
 import { cephBeforeDelete } from '@prox-ops/operations/preflight/rules/storage/hostCeph';
 import { hasTemplate, templateDiskFindings } from '@prox-ops/operations/preflight/rules/proxmox/template';
@@ -34,7 +34,7 @@ export function addressFindings({ stack, request, plan, config, site, interrupte
   // An interrupted creation has its own finding. Another one, that its address is in use, would only confuse.
   const changes = request.changes
     .filter(waitsForCluster)
-    .filter(({ vmId, nextVmId = vmId }) => !interruptedVms.some(({ vm }) => vm.vmId === nextVmId));
+    .filter((change) => !interruptedVms.some(({ vm }) => vm.vmId === nextVmIdOf(change)));
   const { nodes } = planCluster(config);
   const added = changes.filter((change) => isUnbuilt(change) && !change.metal);
   const { isVipFree = added.length === nodes.length } = plan;
@@ -52,8 +52,10 @@ export function withoutTakenIds(changes: NodeChange[], site: ProxmoxSite | undef
 }
 
 export async function backupJobFindings({ stack, request, config }: RuleInput): Promise<Finding[]> {
-  const found = request.changes.map(async ({ name: node, vmId, nextVmId }) => {
-    if (nextVmId === undefined) return [];
+  const found = request.changes.map(async (change) => {
+    const { name: node, vmId } = change;
+    const nextVmId = nextVmIdOf(change);
+    if (nextVmId === vmId) return [];
     const { memberships } = await proxmoxOf(stack, config);
     return ((await memberships.backupJobs(vmId).catch(ignoreProxmoxError)) ?? []).map((job) =>
       warning('vm-id-changes', {
@@ -71,7 +73,8 @@ export async function backupJobFindings({ stack, request, config }: RuleInput): 
 export async function templateDisks({ stack, config, site, request }: RuleInput): Promise<Finding[]> {
   if (!site) return [];
   const { writer } = await proxmoxOf(stack, config);
-  const found = request.changes.map(async ({ name, template }) => {
+  const found = request.changes.map(async (change) => {
+    const [name, template] = [change.name, wantedVmOf(change)?.template];
     const isKept =
       template && hasTemplate(site, template) && !request.prepare.some(({ vmId }) => vmId === template.vmId);
     return isKept ? ((await templateDiskFindings(writer, name, template).catch(ignoreProxmoxError)) ?? []) : [];
@@ -92,10 +95,9 @@ function deletedInService({ request, token, live, site }: RuleInput): NodeChange
 }
 
 export async function cephFindings(input: RuleInput): Promise<Finding[]> {
-  const deleted = deletedInService(input).map(({ name, vmId, hardware }) => ({
-    name,
-    vmId,
-    storages: hardware.disks.map(({ storage }) => storage),
+  const deleted = deletedInService(input).map((change) => ({
+    ...change,
+    storages: wantedDisksOf(change).map(({ storage }) => storage),
   }));
   if (deleted.length === 0) return [];
   const proxmox = await proxmoxOf(input.stack, input.config);

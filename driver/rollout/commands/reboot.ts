@@ -8,12 +8,12 @@ import { requirePreflight } from '../guards/blockers';
 import { procedureRun, stepOptions } from '../node/procedureRun';
 import type { RunningNode } from '../node/runningNode';
 import { CLUSTER_ONLY, type Session } from '../common/run';
-import { absenceOf } from '../../plan/preflightRequest';
 import { readRolloutContext } from '../../plan/rolloutContext';
 import { permissionsUpTo } from '../../plan/permissions';
 import { runProposal } from './frame';
 import { StackView } from '../../engine/view';
 import { EMPTY_PLAN } from '../../plan/rollPlan';
+import { absencesOf } from '../../plan/preflightRequest';
 
 export interface RebootOptions {
   /** Default: rollout.rebootMode. */
@@ -33,8 +33,8 @@ export async function rebootNode(
   const { name, role } = planned;
   const { talos } = inputs.release;
   const context = await readRolloutContext(new StackView(stack), 'causes');
-  const change = absenceOf(inputs.node, 'reboot', talos);
-  await requirePreflight(session, { ...EMPTY_PLAN, command: 'reboot', nodes: [change] }, context);
+  const away = absencesOf('reboot', [{ node: inputs.node, talos }]);
+  await requirePreflight(session, { ...EMPTY_PLAN, command: 'reboot', ...away }, context);
   const proposal = {
     command: 'reboot',
     again: `reboot ${name}`,

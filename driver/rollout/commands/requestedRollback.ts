@@ -27,7 +27,7 @@ import { reasonsOf } from '../../../config/planner/reasons';
 import { enforceChangePolicies } from '../../policyCheck/enforce';
 import { Blocked, ExitCode } from '../../run/exit';
 import { stackConfig } from '../../stack/stackFile';
-import { absenceOf, type PreflightPlan } from '../../plan/preflightRequest';
+import { absencesOf, type PreflightPlan } from '../../plan/preflightRequest';
 import { readRolloutContext } from '../../plan/rolloutContext';
 import { cleanUpAfterCrash } from '../cluster/rolloutStatus';
 import { refuse, requirePreflight } from '../guards/blockers';
@@ -94,11 +94,10 @@ export async function rollBackOnRequest(
   const target = `Talos ${to} and Kubernetes ${kubernetes} (slot ${slot})`;
   const deletions = replaces ? await askAboutNodes(stack, state, [name], 'data') : [];
   const { node } = (await nodeInputs(stack, name)).inputs;
-  const inPlaceChange = { ...absenceOf(node, 'upgrade', from), to, release };
+  const changes = replacement ?? absencesOf('upgrade', [{ node, talos: from, release }]);
   const begun = await preflight(session, view, way, {
     ...EMPTY_PLAN,
-    nodes: [inPlaceChange],
-    ...replacement,
+    ...changes,
     deletions,
   });
   const doubts = [
@@ -152,7 +151,7 @@ async function preflight(
   { config }: WayBack,
   plan: PreflightPlan,
 ): Promise<InterruptedCreation[]> {
-  const replaced = plan.nodes.filter(({ present }) => !present);
+  const replaced = plan.absences ? [] : plan.nodes;
   const context = await readRolloutContext(
     view,
     replaced.length > 0 ? 'manual changes' : 'causes',
@@ -253,20 +252,20 @@ async function methodFor(
 
 /** @param config as it will be after the rollback. */
 async function isNewVmWorse(view: StackView<Stack>, back: PlannedNode, config: StackConfig): Promise<boolean> {
-  if (drawbackOfNewVm(back) !== undefined) return true;
+  if (drawbackOfNewVm(back.againstNewVm) !== undefined) return true;
   const context = await readRolloutContext(view, 'manual changes', []);
   const planOf = (nodes: PlannedNode[]): PreflightPlan => ({
     ...EMPTY_PLAN,
     command: 'rollback',
-    nodes: nodes.map((node) => (node.wouldLose ? { ...node, action: 'upgrade' } : node)),
+    nodes: nodes.map((node) => (node.againstNewVm.wouldLose ? { ...node, action: 'upgrade' } : node)),
   });
   const judged = await withAvoidableLosses(view.stack, [back], { ...context, config }, planOf);
-  return judged.some(({ wouldLose }) => wouldLose !== undefined);
+  return judged.some(({ againstNewVm }) => againstNewVm.wouldLose !== undefined);
 }
 
 /** If Proxmox does not answer, the preflight of the replacement says so. */
 async function withOwnDrawbacks(stack: Stack, known: StackAndState, node: PlannedNode): Promise<PlannedNode> {
-  const vmId = node.oldVmId ?? node.vmId;
+  const { vmId } = node;
   const vm = await (await proxmoxOf(stack, known.config)).vm(vmId).catch(onError([ProxmoxError], () => undefined));
   return withDrawbacks([node], known, () => vm?.config && liveOptions(vm.config, vmId))[0] ?? node;
 }

@@ -29,7 +29,7 @@ import type { InterruptedCreation } from '../../engine/vms/interruptedCreations'
 import { finishLateJoins } from '../common/lateJoins';
 import { StackView } from '../../engine/view';
 import type { StackState } from '../../engine/state/state';
-import { changesSettings } from '@prox-ops/operations/runtime/contract/nodeChange';
+import { changesSettings, losesBegunVm } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 // What `prox-ops up` does to running nodes before its update.
 
@@ -87,7 +87,7 @@ function permissionsOfUp(plan: Plan): Permissions {
 
 /** A new node has its VM already if its first join was interrupted. */
 export function withoutBegun(plan: Plan): Plan {
-  const hasVm = ({ vmName, losesVm }: PlannedNode): boolean => vmName !== undefined && !losesVm;
+  const hasVm = (node: PlannedNode): boolean => node.vm.name !== undefined && !losesBegunVm(node);
   return { ...plan, nodes: plan.nodes.filter((node) => node.action !== 'add' || !hasVm(node)) };
 }
 

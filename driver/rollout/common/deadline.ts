@@ -4,7 +4,7 @@ import { openingsFrom, openingText, type MaintenanceWindow, type Opening } from 
 import type { PlannedNode } from '../../plan/rollPlan';
 import type { PreflightReport } from '../../plan/preflightReport';
 import { duration } from '../../run/format';
-import { isDrained } from '@prox-ops/operations/runtime/contract/nodeChange';
+import { isDrained, partOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 const MINUTE = 60_000;
 
@@ -136,8 +136,8 @@ export class Deadline {
   }
 }
 
-function kindOf({ role, action, part }: PlannedNode): string {
-  return `${role} ${action} ${part}`;
+function kindOf(node: PlannedNode): string {
+  return `${node.role} ${node.action} ${partOf(node)}`;
 }
 
 function lengthOf({ start, end }: Opening): number {

@@ -42,7 +42,7 @@ export async function prepareFor(
     log.emit({ type: 'prepare.finished', ms: Date.now() - started });
   }
   // The state must know what VMs have got without Pulumi, or an update would stop them to set it again.
-  const vms = new Map(nodes.flatMap(({ name, liveVm }) => (liveVm ? [[name, liveVm] as const] : [])));
+  const vms = new Map(nodes.flatMap(({ name, unrecorded: { vm } }) => (vm ? [[name, vm] as const] : [])));
   if (vms.size > 0) await recordVms(stack, vms, { report: log.reconciled, signal });
 }
 

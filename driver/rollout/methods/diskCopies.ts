@@ -17,6 +17,7 @@ import { StackView } from '../../engine/view';
 import { placeOf } from '../../../config/nodes/placement';
 import type { StackConfig } from '../../../config/schema';
 import { siteIn, type RolloutContext } from '../../plan/rolloutContext';
+import { isVmGone } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /**
  * Copies the templates of a batch while its nodes still serve, and cleans up after `change`. A node without such a copy
@@ -25,7 +26,7 @@ import { siteIn, type RolloutContext } from '../../plan/rolloutContext';
 export async function withDiskCopies<T>(run: Run, nodes: PlannedNode[], change: (run: Run) => Promise<T>): Promise<T> {
   const { stack, log, clones } = run;
   const candidates = nodes.filter(
-    ({ name, action, isVmGone }) => action === 'replace' && !isVmGone && clones.copyable.includes(name),
+    (node) => node.action === 'replace' && !isVmGone(node) && clones.copyable.includes(node.name),
   );
   const view = new StackView(stack);
   const begun: string[] = [];

@@ -28,19 +28,24 @@ import type { Run } from '../common/run';
 import { applyUpdate } from '../common/update';
 import { talosRollback } from './wayBack';
 import { withRecord, type ChangeToRecord } from './recordInState';
+import { partOf, keepsRelease } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 export async function talosUpgrade(run: Run, node: PlannedNode): Promise<ChangeMethod> {
   const { stack } = run;
-  const { name, keepsRelease } = node;
+  const { name } = node;
   const running = await runningNode(stack, name);
   const { config, state, planned, inputs } = running;
   const schematic = schematicFor(planned, state);
   if (schematic === undefined)
     throw new CommandError(`${name} cannot be upgraded, because the state has no schematic '${planned.variant}'.`);
   // A new Kubernetes follows as another change.
-  const release = { ...planned.release, schematic, ...(keepsRelease && { kubernetes: inputs.release.kubernetes }) };
+  const release = {
+    ...planned.release,
+    schematic,
+    ...(keepsRelease(node) && { kubernetes: inputs.release.kubernetes }),
+  };
   const image = installerImage(config, schematic, release.talos, planned);
-  const kept = keepsRelease ? await keptKubernetes(stack, state, running) : {};
+  const kept = keepsRelease(node) ? await keptKubernetes(stack, state, running) : {};
   const render = (): Promise<string> => configurationsOf(stack, config, state)(name, { ...release, ...kept });
   const next = readsNewForm(inputs.release.talos) || !readsNewForm(release.talos) ? '' : await render();
   const configuration = forOlderTalos(next) === next ? undefined : next;
@@ -48,7 +53,7 @@ export async function talosUpgrade(run: Run, node: PlannedNode): Promise<ChangeM
   const recorded: ChangeToRecord = {
     what: `Talos ${node.to}`,
     again: proxOps(`roll --strategy in-place --nodes ${name}`),
-    inRun: keepsRelease ? withKeptKubernetes(release, kept) : { isUpgraded: true },
+    inRun: keepsRelease(node) ? withKeptKubernetes(release, kept) : { isUpgraded: true },
   };
   const method = withRecord(upgrade, run, { planned, node, recorded }, async () => {
     const applied = appliedConfiguration(state, name);
@@ -71,7 +76,8 @@ export async function talosUpgrade(run: Run, node: PlannedNode): Promise<ChangeM
 
 /** The state gets the new release only after the kubelet's part. Until then, the next roll resumes the update. */
 export async function kubernetesUpdate(run: Run, node: PlannedNode): Promise<ChangeMethod> {
-  const { name, part, kubernetes } = node;
+  const { name, kubernetes } = node;
+  const part = partOf(node);
   run.log.progress(whyOf(node).join('; '), name);
   const running = await runningNode(run.stack, name);
   const method = kubernetesPart(run, node, running);
@@ -94,10 +100,12 @@ export async function kubernetesUpdate(run: Run, node: PlannedNode): Promise<Cha
 /** @param back for a rollback: the slot to which the node returns. `withoutApi`: see `isWithoutApi`. */
 function kubernetesPart(
   run: Run,
-  { name, urns, part = 'kubelet' }: PlannedNode,
+  node: PlannedNode,
   { planned, inputs }: RunningNode,
   back?: { slot: Slot; release: Release; withoutApi: boolean },
 ): KubernetesUpdate {
+  const { name, urns } = node;
+  const part = partOf(node) ?? 'kubelet';
   const { kubernetes } = back?.release ?? planned.release;
   const inRun = {
     ...(part === 'control plane' && { kubelet: inputs.release.kubernetes }),

@@ -11,13 +11,14 @@ import { tryReadLease } from '../common/lease';
 import type { Session } from '../common/run';
 import { StackView } from '../../engine/view';
 import { namesInProgress } from '../common/namesInProgress';
+import { partOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /**
  * Talos stops the old kubelet or API server before it pulls the new one. So every node that gets another Kubernetes in
  * place pulls its images before the first one is changed. @throws CommandError if one cannot.
  */
 export async function pullKubernetesImages({ stack, log, signal }: Session, nodes: PlannedNode[]): Promise<void> {
-  const updated = nodes.filter(({ action, part }) => action === 'kubernetes' && part === 'kubelet');
+  const updated = nodes.filter((node) => partOf(node) === 'kubelet');
   if (updated.length === 0) return;
   const view = new StackView(stack);
   const [{ config, state }, cluster, lease] = await Promise.all([

@@ -14,6 +14,7 @@ import { applyUpdate, policyPacksFor } from '../common/update';
 import { keepNotes, describeVm, newDescription } from './vmNotes';
 import { StackView } from '../../engine/view';
 import { type ChangedMachine, recordMachine } from '../../engine/repairs/changedMachine';
+import { keepsRelease } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 export interface ChangeToRecord {
   /** What the node runs now, in words. */
@@ -32,13 +33,14 @@ export async function recordInState(
   node: PlannedNode,
   { what, again, inRun, isChange }: ChangeToRecord,
 ): Promise<void> {
-  const { name, urns, keepsRelease, newTemplate } = node;
+  const { name, urns } = node;
   const report = (message: string): void => run.log.progress(message, name);
   const policyPacks = policyPacksFor(run, [node]);
   const view = new StackView(run.stack);
   try {
     report(`runs ${what}: recording that in the state`);
-    if (newTemplate && !keepsRelease) await recordUpgrade(run.stack, name, planned.templateVmId, { report });
+    if (node.vm.hasOldTemplate && !keepsRelease(node))
+      await recordUpgrade(run.stack, name, planned.templateVmId, { report });
     const schematic = schematicFor(planned, await view.state());
     const release = inRun.inPlace?.release ?? (schematic === undefined ? undefined : { ...planned.release, schematic });
     if (release) await keepNotes(run, view, planned, release);
@@ -48,7 +50,7 @@ export async function recordInState(
       message: `prox-ops: ${name} runs ${what}`,
       signal: undefined,
       policyPacks,
-      isBetweenChanges: keepsRelease,
+      isBetweenChanges: keepsRelease(node),
     });
     run.progress.awaitingUpdate.delete(name);
   } catch (error) {
@@ -86,7 +88,7 @@ export function withRecord(
     const machine = await readMachine(view);
     if (!machine) return;
     const description = await newDescription(view, planned, machine.release);
-    const templateVmId = node.newTemplate && !node.keepsRelease ? planned.templateVmId : undefined;
+    const templateVmId = node.vm.hasOldTemplate && !keepsRelease(node) ? planned.templateVmId : undefined;
     const beforeEdit = async (): Promise<void> => {
       await requireLease();
       if (description !== undefined) await describeVm(run, planned, description);
@@ -96,7 +98,7 @@ export function withRecord(
     progress.awaitingUpdate.set(node.name, { node, inRun: change.inRun, isComplete: machine.isComplete === true });
     isStateEdited = true;
   };
-  if (!node.liveVm)
+  if (!node.unrecorded.vm)
     method.whenPassed = (requireLease) =>
       editState(requireLease).catch((error: unknown) =>
         report(`Pulumi has to record its change, which takes longer: ${messageOf(error)}`),

@@ -24,6 +24,7 @@ import { inputsFromState, nodeInputs, readStage } from '../node/runningNode';
 import type { Run } from '../common/run';
 import { plannedFate } from '@prox-ops/operations/preflight/rules/storage/plannedFate';
 import { repeatLeave } from '@prox-ops/operations/lifecycle/interrupted';
+import { isVmGone } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /*
  * The engine runs a leave step when it deletes that step's resource, so it runs each one only once. After an interrupted
@@ -97,7 +98,7 @@ export async function leaveTakenId(run: Run, change: PlannedNode, tracker: Phase
   const { name, stage, state, leftSteps } = found;
   const node = ownerOfVm(found);
   const isInState = state.hasVm(name) || stage === 'vmForgotten';
-  if (!node || node.metal || !isInState || (!change.isVmGone && leftSteps.length === 0)) return;
+  if (!node || node.metal || !isInState || (!isVmGone(change) && leftSteps.length === 0)) return;
   const config = await stackConfig(stack);
   const proxmox = await proxmoxOf(stack, config);
   if ((await findNodeVm(proxmox, node, ownerIn(state))) || (await proxmox.isIdFree(node.vmId))) return;

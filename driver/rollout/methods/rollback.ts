@@ -56,7 +56,7 @@ async function planRollback(run: Run, node: PlannedNode, failure: Failure, rever
   const lease = await tryReadLease(stack);
   const { config, planned, inputs, joined } = await nodeInputs(stack, name);
   // In the plan of a resumed run, its VM has the new release already. After a manual change, the state is behind.
-  const release = node.isChangedManually ? node.ran : joined;
+  const release = node.unrecorded.release ? node.ran : joined;
   const steps = new NodeSteps(inputs, stepOptions(run, name));
   const { withoutApi = false, ...evidence } = await findEvidence(steps, lease, failure);
   const facts = { ...evidence, manual: config.rollout.rollback === 'manual' };

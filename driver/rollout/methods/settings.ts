@@ -30,6 +30,7 @@ import { withKeptKubernetes, keptKubernetes } from './keptKubernetes';
 import { withRecord, type ChangeToRecord, recordInState } from './recordInState';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { SAVED_AGAIN } from '../../plan/drift/followMachines';
+import { keepsRelease } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** The method for an entry of the plan that changes settings. */
 export async function settingsMethod(run: Run, node: PlannedNode): Promise<ChangeMethod> {
@@ -41,7 +42,7 @@ export async function settingsMethod(run: Run, node: PlannedNode): Promise<Chang
   const recorded: ChangeToRecord = {
     what: 'its new settings',
     again: proxOps(`roll --nodes ${name}`),
-    inRun: node.keepsRelease && joined ? withKeptKubernetes(joined, kubernetes) : { inPlace: {} },
+    inRun: keepsRelease(node) && joined ? withKeptKubernetes(joined, kubernetes) : { inPlace: {} },
   };
   const update = (): Promise<void> => recordInState(run, planned, node, { ...recorded, isChange: true });
   if (differences.length === 0) return recording(name, update);
@@ -76,7 +77,7 @@ export async function settingsMethod(run: Run, node: PlannedNode): Promise<Chang
   return withRecord(change, run, { planned, node, recorded }, async () => {
     const { configuration: next } = wanted;
     // The node may have got its new release in a manual upgrade.
-    const isReleaseDue = node.ran !== undefined && !node.keepsRelease;
+    const isReleaseDue = node.ran !== undefined && !keepsRelease(node);
     if (next === undefined || !joined || previous || grows || isReleaseDue) return undefined;
     const talos = clusterPorts(stack).talos(inputs.access.talosconfig);
     const configuration = await talos.machineConfiguration(inputs.node.address);

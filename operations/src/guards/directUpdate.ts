@@ -101,7 +101,7 @@ async function releaseFindings(
   action: 'add' | 'apply' | 'replace',
 ): Promise<Finding[]> {
   const [nodes, pods] = await Promise.all([view.nodes(), view.pods()]);
-  const changes = [{ name, role, action, release }];
+  const changes = [{ name, role, action, release, edits: ['configuration' as const] }];
   const own = await view.node(name);
   // A new VM may be the repair of a node that is down.
   const [removedKinds, upgraders] =

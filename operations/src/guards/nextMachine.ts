@@ -60,7 +60,7 @@ export async function refuseUsedAddress(step: Step): Promise<void> {
     name: node.name,
     action: 'replace',
     address: successorOf(step).address,
-    vmAddress: node.address,
+    vm: { address: node.address },
   } as const;
   const ports = { signOfUse: deps.signOfUse ?? signOfUse, delay: (ms: number) => ctx.clock.delay(ms, ctx.signal) };
   refuseBlockers(await usedAddresses([change], { vip: undefined, macs: machine.macs }, ports));

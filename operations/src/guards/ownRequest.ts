@@ -35,9 +35,10 @@ export function plannedChange(step: Step): NodeChange {
     ...(release && { release }),
     ...(zone !== undefined && { zone }),
     ...(stepKeepsDisk(step) && { dataDisk: { custody: 'held', change: 'replace' } }),
-    ...(alwaysEvacuates(step) && { alwaysEvacuates: true }),
-    hardware: { cores: 0, memory: 0, disks: [], bridges: [] },
-    pci: [],
+    alwaysEvacuates: alwaysEvacuates(step),
+    vm: node.vmName === undefined ? {} : { name: node.vmName },
+    // A step does not know what was edited, so any setting may be.
+    ...{ from: undefined, edits: ['configuration'], wanted: 'unknown' },
   };
 }
 

@@ -108,11 +108,14 @@ function nextVm(step: Step, needs: VmNeeds): NodeChange {
   const { templateVmId, storages, bridges, pool, cores = 0, systemDisk = 0, mtus = [] } = needs;
   const disks = storages.map((storage, index) => ({ storage, size: index === 0 ? systemDisk : 0 }));
   return {
-    ...{ action: 'finish', name, role, host, vmId: node.vmId, pci: [], dataSlots: [], mtus },
-    ...(vmId !== node.vmId && { nextVmId: vmId }),
-    ...(pool !== undefined && { pool }),
-    template: { vmId: templateVmId, host },
-    hardware: { cores, memory: 0, disks, bridges },
+    ...{ action: 'finish', name, role, host, vmId: node.vmId, nextVmId: vmId },
+    ...{ vm: {}, from: undefined, edits: [], alwaysEvacuates: false },
+    wanted: {
+      ...{ pci: [], usb: [], directories: [], dataSlots: [], mtus },
+      ...(pool !== undefined && { pool }),
+      template: { vmId: templateVmId, host },
+      hardware: { cores, memory: 0, disks, bridges },
+    },
   };
 }
 

@@ -4,8 +4,15 @@ import { listedFacts, listedMembers, type Lists, type Member, kubernetesNodeOf }
 import { GATES, type GatedChange, type ChangeRequirement } from '../diagnosis/gates.js';
 import { isBroken } from '../cluster/nodes.js';
 import { valueOf } from '../runtime/read.js';
-import { getsNewVm, isDrained, replacesVm, type WithAction, effectsOf } from '../runtime/contract/nodeChange.js';
-import type { NodeChange, PreflightRequest } from './request.js';
+import {
+  getsNewVm,
+  isDrained,
+  replacesVm,
+  type WithAction,
+  effectsOf,
+  isVmGone,
+} from '../runtime/contract/nodeChange.js';
+import { type NodeChange, type PreflightRequest, followsStackFile, keepsConfiguration } from './request.js';
 
 /* What the gates get from a preflight: the causes, and what each change needs. */
 
@@ -35,7 +42,7 @@ export function causesIn(
 function withVm(member: Member, lists: Lists, changes: NodeChange[]): Member {
   const change = changes.find(({ name, action }) => name === member.name && action !== 'add' && action !== 'finish');
   if (change && !change.metal && lists.proxmox && !member.isGone)
-    return { ...member, vm: { vmId: change.vmId, host: change.vmHost ?? change.host ?? '' }, nextHost: change.host };
+    return { ...member, vm: { vmId: change.vmId, host: change.vm.host ?? change.host ?? '' }, nextHost: change.host };
   return isBroken(kubernetesNodeOf(lists, member)) ? member : { ...member, vm: undefined };
 }
 
@@ -47,7 +54,7 @@ export function gatedChanges(
 ): GatedChange[] {
   const { changes, updates = [] } = request;
   const ofNodes = changes.map((change): GatedChange => {
-    const { name, vmId, host, isVmGone = false } = change;
+    const { name, vmId, host } = change;
     const isOut = unfinished.includes(name);
     const guest = valueOf(proxmox)?.guests.find(({ vmid }) => vmid === vmId);
     return {
@@ -55,8 +62,8 @@ export function gatedChanges(
       does: gatedAction(change),
       // A node that is out of service must return, and its steps ask for the rest.
       needs: needsOf(change).filter((need) => !isOut || need === 'same node' || need === 'same address'),
-      isOut: isOut || isVmGone,
-      isUnfinished: isOut && !isVmGone,
+      isOut: isOut || isVmGone(change),
+      isUnfinished: isOut && !isVmGone(change),
       movesHost: guest !== undefined && guest.host !== host,
     };
   });
@@ -75,16 +82,16 @@ export function gatedAction(change: WithAction): NonNullable<GatedChange['does']
 
 function needsOf(change: NodeChange): ChangeRequirement[] {
   // A reboot, a host drain and a rollback in place ignore the stack file. The gates block such commands by name, not by what they need.
-  if (change.ignoresStackFile) return [];
+  if (!followsStackFile(change)) return [];
   const needs: Record<ChangeRequirement, boolean> = {
     host: isDrained(change),
     vm: effectsOf(change).vm === 'kept',
     // Other hardware may be what lets its VM start.
-    machine: effectsOf(change).vm === 'kept' && !change.keepsConfiguration,
+    machine: effectsOf(change).vm === 'kept' && !keepsConfiguration(change),
     'vm start': change.action === 'restart',
-    outside: change.keepsSettings === true && change.action !== 'remove' && isDrained(change),
+    outside: change.edits.every((edit) => edit === 'image') && change.action !== 'remove' && isDrained(change),
     'same node': effectsOf(change).vm === 'kept' && change.action !== 'apply',
-    'same address': change.action !== 'remove' && (change.vmAddress ?? change.address) === change.address,
+    'same address': change.action !== 'remove' && (change.vm.address ?? change.address) === change.address,
     deletion: replacesVm(change) && !change.metal,
     'new vm': getsNewVm(change) && !change.metal,
   };

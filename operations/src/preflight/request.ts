@@ -1,70 +1,72 @@
 import type { Command, ChangeRequirement } from '../diagnosis/gates.js';
 import type { NodeTarget, Settings, NextVm } from '../runtime/contract/contract.js';
-import type { WithAction, KubernetesPart } from '../runtime/contract/nodeChange.js';
-import type { PlannedDisk } from '../runtime/contract/diskTerms.js';
+import type { Method, ChangedNode } from '../runtime/contract/nodeChange.js';
 
-/** The planned change of one node. */
-export interface NodeChange extends WithAction {
-  name: string;
-  role: 'controlplane' | 'worker';
-  /** It has no VM. */
-  metal?: true;
-  vmId: number;
-  /** Only if its next VM gets another id than the current one. */
-  nextVmId?: number;
-  /** Name of the current VM if it differs from the node's name. An adopted VM keeps its name until it is replaced. */
-  vmName?: string;
-  /** The Proxmox host of the current VM. A VM on another host is not deleted. */
-  vmHost?: string;
-  /** The storage of the current VM's system disk. */
-  vmStorage?: string;
-  /** The address of the current VM. */
-  vmAddress?: string;
-  /** Absent if the node is no longer in the stack file. */
+/** The change of one node that the planner has chosen, with what the stack file gives that node. */
+export type NodeChange = ChangedNode &
+  Outcome &
+  (Extract<Method, { action: 'remove' }> | (Exclude<Method, { action: 'remove' }> & { wanted: Wanted }));
+
+/** Where the node is after its change, and what it runs. A node that is removed has no address, host or release. */
+interface Outcome {
   address?: string;
   /** See `NodeTarget`. */
   etcdAddresses?: string[];
   host?: string;
-  /** The zone that the stack file gives its next VM. */
+  /** Only with a new VM: the zone that its Node gets. */
   zone?: string;
-  /** The part of Kubernetes that is updated on the running machine. */
-  part?: KubernetesPart;
-  /** It returns with the hardware and the settings that it has, so `hardware` and `template` describe nothing. */
-  ignoresStackFile?: true;
-  /** It gets no other machine configuration. */
-  keepsConfiguration?: true;
-  /** A later change gives it a part of its new release. */
-  keepsRelease?: true;
-  /** It gets only another release or image, or a new VM on request. */
-  keepsSettings?: true;
-  /** Its VM no longer exists, and no run has deleted it. */
-  isVmGone?: true;
-  /** Ask `plannedFate` what happens to it. Absent: it has none. */
-  dataDisk?: PlannedDisk;
-  /** A storage system that can move its copies away does so, even from a disk that is kept. */
-  alwaysEvacuates?: true;
-  /** SCSI slots of the next VM's data disks. Absent: only scsi1, or none. */
-  dataSlots?: number[];
-  from?: string | undefined;
-  /** The new release; absent if the node leaves for good. */
   release?: { talos: string; kubernetes: string };
+  /** What differs from the stack file. An image is another Talos or schematic, or a new VM on request. */
+  edits: ('hardware' | 'image' | 'configuration')[];
+  /** A storage system that can move its copies away does so, even from a disk that is kept. */
+  alwaysEvacuates: boolean;
+}
+
+/**
+ * - unchanged: the node returns with the hardware and the settings that it has, whatever the stack file says.
+ * - unknown: the caller has no stack file that describes the node.
+ */
+type Wanted = WantedVm | 'unchanged' | 'unknown';
+
+/** The VM that the stack file describes. */
+export interface WantedVm {
+  /** Memory in MiB, disks in GiB. The system disk comes first. */
+  hardware: { cores: number; memory: number; disks: { storage: string; size: number }[]; bridges: string[] };
+  /** PCI, USB and directory mappings by name. */
+  pci: string[];
+  usb: string[];
+  directories: string[];
+  /** Of the NICs that set one. */
+  mtus: { bridge: string; mtu: number }[];
   /** A step does not know its name. */
   template?: { vmId: number; name?: string; host: string };
-  /** Hardware of the new VM: memory in MiB, disks in GiB. */
-  hardware: { cores: number; memory: number; disks: { storage: string; size: number }[]; bridges: string[] };
   cpuType?: string;
-  /** PCI mappings by name. */
-  pci: string[];
-  /** USB and directory mappings by name. */
-  usb?: string[];
-  directories?: string[];
   pool?: string;
-  /** Of the NICs that set one. */
-  mtus?: { bridge: string; mtu: number }[];
+  /** SCSI slots of its data disks. Absent: only scsi1, or none. */
+  dataSlots?: number[];
+}
+
+/** Undefined unless the stack file describes the VM that the node has after this change. */
+export function wantedVmOf(change: NodeChange): WantedVm | undefined {
+  return change.action !== 'remove' && typeof change.wanted === 'object' ? change.wanted : undefined;
+}
+
+export function wantedDisksOf(change: NodeChange): WantedVm['hardware']['disks'] {
+  return wantedVmOf(change)?.hardware.disks ?? [];
+}
+
+export function followsStackFile(change: NodeChange): boolean {
+  return change.action === 'remove' || change.wanted !== 'unchanged';
+}
+
+/** Whether the node gets no other machine configuration. */
+export function keepsConfiguration({ edits }: Pick<NodeChange, 'edits'>): boolean {
+  return edits.every((edit) => edit === 'hardware');
 }
 
 /** What rules need of a node's change, so that both a plan and a step can ask them. */
-export type ChangeForRules = Pick<NodeChange, 'name' | 'role' | 'address' | 'vmAddress' | 'etcdAddresses' | 'action'> &
+export type ChangeForRules = Pick<NodeChange, 'name' | 'role' | 'address' | 'etcdAddresses' | 'action'> &
+  Partial<Pick<NodeChange, 'vm'>> &
   Pick<NodeTarget, 'satellite'> & { next?: NextVm };
 
 /** A template or image that is created before the first replacement. */

@@ -3,6 +3,7 @@ import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { planChanges, type PlanOptions } from '../../../config/planner/planner';
 import { BIOS, changesOf, differing as node, MEMORY } from '../../support/planner';
 import { production } from '../../support/stack-files';
+import { partOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 describe('how a node gets its release', () => {
   const config = production();
@@ -34,19 +35,22 @@ describe('how a node gets its release', () => {
     for (const [drawback, why] of [
       [{ wouldLose: ['scsi2', 'usb0'] }, /^in place, because a new VM would lose scsi2 and usb0$/],
       [{ hasKubeSpan: true }, /^in place, because a new VM may be cut off from KubeSpan/],
-    ] as [Partial<PlannedNode>, RegExp][]) {
+    ] as [PlannedNode['againstNewVm'], RegExp][]) {
       it(`keeps the VM for a minor release or other extensions, and says why: ${Object.keys(drawback)[0]}`, () => {
-        const [change] = changesOf([node({ ...drawback, to: 'v1.13.0' })], config, {});
+        const [change] = changesOf([node({ againstNewVm: drawback, to: 'v1.13.0' })], config, {});
         assert.equal(change?.action, 'upgrade');
         assert.match(change?.choice ?? '', why);
-        assert.equal(action({ ...drawback, to: 'v1.12.4', differences: [{ kind: 'schematic' }] }), 'upgrade');
-        assert.equal(action({ ...drawback, to: 'v1.12.4', kubernetes }), 'kubernetes');
+        assert.equal(
+          action({ againstNewVm: drawback, to: 'v1.12.4', differences: [{ kind: 'schematic' }] }),
+          'upgrade',
+        );
+        assert.equal(action({ againstNewVm: drawback, to: 'v1.12.4', kubernetes }), 'kubernetes');
       });
 
       it(`replaces it on request, and if nothing else can make the change: ${Object.keys(drawback)[0]}`, () => {
-        assert.equal(action({ ...drawback, to: 'v1.13.0' }, { strategy: 'replace' }), 'replace');
-        assert.equal(action({ ...drawback, to: 'v1.13.0', differences: [BIOS] }), 'replace');
-        assert.equal(action({ ...drawback, to: 'v2.0.0' }, { approveMajor: true }), 'replace');
+        assert.equal(action({ againstNewVm: drawback, to: 'v1.13.0' }, { strategy: 'replace' }), 'replace');
+        assert.equal(action({ againstNewVm: drawback, to: 'v1.13.0', differences: [BIOS] }), 'replace');
+        assert.equal(action({ againstNewVm: drawback, to: 'v2.0.0' }, { approveMajor: true }), 'replace');
       });
     }
   });
@@ -68,7 +72,7 @@ describe('how a node gets its release', () => {
       node({ ...same }),
     ];
     const steps = (given: PlannedNode[], strategy: PlanOptions['strategy'] = 'in-place') =>
-      changesOf(given, config, { strategy }).map(({ name, action, part }) => [name, action, part]);
+      changesOf(given, config, { strategy }).map((one) => [one.name, one.action, partOf(one)]);
 
     it('replaces nodes, or updates all API servers first, then the kubelets, control planes before workers', () => {
       assert.deepEqual(steps(nodes, 'auto'), [
@@ -131,7 +135,7 @@ describe('how a node gets its release', () => {
     const differences = [MEMORY];
     const same = { to: 'v1.12.4' };
     const steps = (given: PlannedNode[], options: PlanOptions = {}) =>
-      changesOf(given, config, options).map(({ name, action, part }) => [name, action, part].join(' ').trim());
+      changesOf(given, config, options).map((one) => [one.name, one.action, partOf(one)].join(' ').trim());
 
     it('takes the method of the settings, and a worker before a control plane', () => {
       const nodes = [node({ ...same, differences, name: 'c1', role: 'controlplane' }), node({ ...same, differences })];

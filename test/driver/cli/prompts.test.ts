@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { rollPrompt } from '../../../driver/cli/commands/roll';
 import { EMPTY_PLAN, type PlannedNode } from '../../../driver/plan/rollPlan';
+import { PLAIN } from '../../support/planner';
 
 describe('the question before a rollout', () => {
   const nodes = (action: PlannedNode['action'], ...names: string[]) =>
-    names.map((name) => ({ name, action }) as PlannedNode);
+    names.map((name) => ({ name, action, ...PLAIN }) as PlannedNode);
 
   it('names what happens to a single node', () => {
     assert.equal(rollPrompt({ ...EMPTY_PLAN, nodes: nodes('remove', 'home-work-2') }), 'Remove home-work-2?');

@@ -56,7 +56,7 @@ describe('a cluster with IPv6 first', () => {
 
   it('does not remove the control plane whose derived IPv6 address is the endpoint', () => {
     const config = dualStack({ 'cluster.endpoint': 'https://[fd00:1::10:0:0:3]:6443' });
-    const [finding] = endpointFindings([{ name: 'ctrl-3', role: 'controlplane', vmAddress: '10.0.0.3' }], config);
+    const [finding] = endpointFindings([{ name: 'ctrl-3', role: 'controlplane', vm: { address: '10.0.0.3' } }], config);
     assert.deepEqual([finding?.severity, finding?.code], ['blocker', 'endpoint-lost']);
   });
 

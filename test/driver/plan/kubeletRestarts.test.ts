@@ -3,6 +3,7 @@ import { NODE_READY_TYPE } from '../../../driver/engine/state/state';
 import { kubeletRestarts as ofPlan } from '../../../driver/plan/rules/kubeletRestarts';
 import type { Pod } from '../../../operations/src/clients/kubernetesObjects';
 import { of } from '../../operations/support/controllers';
+import type { KubernetesPart } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 type Planned = Parameters<typeof ofPlan>[0]['nodes'][number];
 
@@ -40,9 +41,7 @@ describe('a plan that restarts a kubelet without a drain', () => {
   });
 
   it('also names them for an update of Kubernetes, but not for that of the control plane', () => {
-    const update = (part: Planned['part']): Planned[] => [
-      { name: 'w1', action: 'kubernetes', part, differences: [] } as Planned,
-    ];
+    const update = (part: KubernetesPart): Planned[] => [{ name: 'w1', action: 'kubernetes', part, differences: [] }];
     assert.equal(kubeletRestarts(update('kubelet'), dns).length, 1);
     assert.deepEqual(kubeletRestarts(update('control plane'), dns), []);
   });

@@ -54,7 +54,7 @@ describe('the data disk of a node that leaves its host', () => {
     const storages = [{ name, shared }] as ProxmoxSite['storages'];
     const change = action === 'remove' ? 'drop' : changeOfHost({ host }, 'odin');
     const dataDisk = { custody: state.custodyOf('w1'), change };
-    return leftDiskFindings([{ name: 'w1', action, dataDisk }], { config, state }, storages).map(
+    return leftDiskFindings([{ name: 'w1', action, vm: {}, dataDisk }], { config, state }, storages).map(
       ({ message }) => message,
     );
   }

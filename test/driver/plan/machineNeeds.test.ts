@@ -7,6 +7,7 @@ import { neededPrivileges } from '../../../config/machines/privileges';
 import { readSite } from '../../../operations/src/clients/proxmox/inventory';
 import { missingDevices } from '../../../operations/src/preflight/rules/proxmox/hostDevices';
 import { twoHosts } from '../../support/two-hosts';
+import { wantedVmOf } from '@prox-ops/operations/preflight/request';
 
 describe('what the machines of a stack file need', () => {
   const config = validate(
@@ -32,6 +33,7 @@ describe('what the machines of a stack file need', () => {
       vmId: 102,
       action: 'replace',
       differences: [],
+      vm: {},
     } as unknown as PlannedNode;
     const [change] = preflightRequest({ ...EMPTY_PLAN, nodes: [node] }, config).changes;
     const missing = async (host: string, pool: string, mtu?: string): Promise<unknown[]> => {
@@ -45,7 +47,7 @@ describe('what the machines of a stack file need', () => {
         '/nodes/thor/network?type=any_bridge': [{ iface: 'vmbr0', type: 'bridge', mtu }],
       };
       const site = await readSite({ get: <T>(path: string) => Promise.resolve((answers[path] ?? []) as T) });
-      return missingDevices(site, change!).map(({ code, object }) => [code, object]);
+      return missingDevices(site, { ...change!, ...wantedVmOf(change!)! }).map(({ code, object }) => [code, object]);
     };
     assert.deepEqual(await missing('thor', 'k8s', '9000'), []);
     assert.deepEqual(await missing('odin', 'other'), [
@@ -58,7 +60,7 @@ describe('what the machines of a stack file need', () => {
 
   it('keeps a control plane at the address of the endpoint, and warns before it is away', () => {
     const own = validate(twoHosts({ 'cluster.vip': undefined }));
-    const change = { name: 'ctrl-1', role: 'controlplane', vmAddress: '10.0.0.1' } as const;
+    const change = { name: 'ctrl-1', role: 'controlplane', vm: { address: '10.0.0.1' } } as const;
     const found = (address: string, of = own): string[] =>
       endpointFindings([{ ...change, address }], of).map(({ severity }) => severity);
     assert.deepEqual([found('10.0.0.1'), found('10.0.0.5'), found('10.0.0.5', config)], [[], ['blocker'], []]);

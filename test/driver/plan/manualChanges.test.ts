@@ -183,7 +183,7 @@ describe('a new release of the provider with further defaults', () => {
     const resources: ResourceChange[] = [{ ...SAME, ops: ['replace'], after, paths }];
     const sides = sidesOf({ options: plannedOptions({ ...VM, ...live }) });
     const node = followMachine(plannedNode(NODE, resources), { sides, undone: [], resources, next: undefined });
-    return [node.action, Object.keys(node.liveVm ?? {})];
+    return [node.action, Object.keys(node.unrecorded.vm ?? {})];
   }
   const cpu = { ...(VM as { cpu?: object }).cpu, limit: 0, __defaults: ['limit'] };
   const agent = { ...(VM as { agent?: object }).agent, freeze: true, __defaults: ['freeze'] };

@@ -261,6 +261,6 @@ describe('a node that moves to another storage', () => {
     const on = (datastoreId: string): object => ({ vmId: 111, disks: [{ datastoreId }] });
     const changes = new ChangeSet();
     changes.add(step('replace', VM, 'w1-vm', component('w1'), on('tank'), on('local-lvm')));
-    assert.equal(plannedNode('w1', changes.all()).vmStorage, 'local-lvm');
+    assert.equal(plannedNode('w1', changes.all()).vm.storage, 'local-lvm');
   });
 });

@@ -40,7 +40,7 @@ describe('a node whose new VM would be worse', () => {
     kubeSpanFindings(config, [differing({ name, from: 'v1.12.4', to: 'v1.13.0', ...change })]);
 
   it('gets a way to keep its VM if only the strategy replaces it', () => {
-    const found = findings({ hasKubeSpan: true, wouldLose: ['usb0'] });
+    const found = findings({ againstNewVm: { hasKubeSpan: true, wouldLose: ['usb0'] } });
     const keep = ['prox-ops', 'roll', '--strategy', 'in-place', '--nodes', name];
     assert.deepEqual(
       found.map(({ code, next }) => [code, next?.command]),
@@ -50,7 +50,7 @@ describe('a node whose new VM would be worse', () => {
 
   it('is advised to wait for KubeSpan if it needs a new VM', () => {
     for (const differences of [[BIOS], [{ kind: 'requested' } as const]]) {
-      const found = findings({ hasKubeSpan: true, wouldLose: ['usb0'], differences });
+      const found = findings({ againstNewVm: { hasKubeSpan: true, wouldLose: ['usb0'] }, differences });
       assert.deepEqual(
         found.map(({ code, next }) => [code, next?.command]),
         [['kubespan-stale-entry', undefined]],

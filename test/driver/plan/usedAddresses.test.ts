@@ -12,7 +12,7 @@ const noArp = async (): Promise<Map<string, string>> => new Map();
 const delay = (): Promise<void> => Promise.resolve();
 
 describe('operations/src/preflight/rules/cluster/usedAddresses', () => {
-  const added = { name: 'w4', action: 'add', address: '192.168.1.20' } as const;
+  const added = { name: 'w4', action: 'add', address: '192.168.1.20', vm: {} } as const;
   const found = async (open: number[], change: Change = added, at: string = added.address, vip?: string) => {
     const connect = async (address: string, port: number): Promise<ConnectionResult> =>
       address === at && open.includes(port) ? 'accepted' : 'no answer';
@@ -58,13 +58,16 @@ describe('operations/src/preflight/rules/cluster/usedAddresses', () => {
   it('ignores a VPN that answers for every address, and the machine of a node that exists', async () => {
     assert.deepEqual(await found([9, 22, 80, 443, 445]), []);
     assert.deepEqual(await found([443], { ...added, action: 'replace' }), []);
-    assert.deepEqual(await found([443], { ...added, vmName: 'w4' }), []);
+    assert.deepEqual(await found([443], { ...added, vm: { name: 'w4' } }), []);
   });
 
   it('blocks a node that gets the address of another one, for example if two nodes swap them', async () => {
-    const moved = { ...added, action: 'replace', vmName: 'w4' } as const;
-    assert.deepEqual(await found([50000], { ...moved, vmAddress: '192.168.1.21' }), ['address-in-use', 'port 50000']);
-    assert.deepEqual(await found([50000], { ...moved, vmAddress: added.address }), []);
+    const moved = { ...added, action: 'replace', vm: { name: 'w4' } } as const;
+    assert.deepEqual(await found([50000], { ...moved, vm: { ...moved.vm, address: '192.168.1.21' } }), [
+      'address-in-use',
+      'port 50000',
+    ]);
+    assert.deepEqual(await found([50000], { ...moved, vm: { ...moved.vm, address: added.address } }), []);
   });
 
   it('blocks a copied stack file with an address or the VIP of the first cluster', async () => {
@@ -72,7 +75,7 @@ describe('operations/src/preflight/rules/cluster/usedAddresses', () => {
     assert.deepEqual(await found([6443], added, VIP, VIP), ['address-in-use', 'port 6443']);
     // The cluster exists: it answers itself.
     assert.deepEqual(await found([6443], added, VIP), []);
-    assert.deepEqual(await found([6443], { ...added, vmName: 'w4' }, VIP), []);
+    assert.deepEqual(await found([6443], { ...added, vm: { name: 'w4' } }, VIP), []);
   });
 
   it('sees a device behind NAT that drops port 22 and refuses the rest, but no firewall that refuses SSH', async () => {

@@ -9,8 +9,9 @@ import { type PlannedNode, policyRefusal } from '../../../driver/plan/rollPlan';
 import { enforceChangePolicies } from '../../../driver/policyCheck/enforce';
 import type { RunEvent } from '../../../driver/run/events';
 import { temporaryFolder } from '../../tools/fakes';
+import { PLAIN } from '../../support/planner';
 
-const W1 = { name: 'w1', action: 'replace' } as PlannedNode;
+const W1 = { name: 'w1', action: 'replace', ...PLAIN } as PlannedNode;
 const [before, after] = [{ release: { kubernetes: 'v1.34.2' } }, { release: { kubernetes: 'v1.34.1' } }];
 const replaced = (type: string): ResourceChange => ({ urn: type, type, name: 'one', ops: ['replace'] });
 const DOWNGRADE: ResourceChange = { ...replaced(NODE_READY_TYPE), node: 'w1', before, after };

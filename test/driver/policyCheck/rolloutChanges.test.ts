@@ -23,7 +23,15 @@ const resources = (node: string, vm: OpType[], config = vm): ResourceChange[] =>
 ];
 
 const planned = (name: string, action: PlannedNode['action'], more: Partial<PlannedNode> = {}) =>
-  ({ name, action, from: 'v1.13.9', to: 'v1.13.9', differences: [{ kind: 'schematic' }], ...more }) as PlannedNode;
+  ({
+    name,
+    action,
+    vm: {},
+    from: 'v1.13.9',
+    to: 'v1.13.9',
+    differences: [{ kind: 'schematic' }],
+    ...more,
+  }) as PlannedNode;
 
 function report(changes: ResourceChange[], nodes: PlannedNode[], remaining: ResourceChange[] = []): PolicyReport {
   const made = plannedChanges(asRolledOut(changes, { nodes, prepare: [TEMPLATE], remaining }));
@@ -54,7 +62,7 @@ describe('the report of check --roll', () => {
   });
 
   it('replaces a VM that only the planner replaces', () => {
-    for (const node of [planned('w1', 'replace'), planned('w1', 'finish', { isVmGone: true })]) {
+    for (const node of [planned('w1', 'replace'), planned('w1', 'finish', { vm: { loss: 'gone' } })]) {
       const found = report(resources('w1', ['same'], ['update']), [node]);
       assert.deepEqual(actions(found), ['replace w1-vm', 'update w1-config']);
       assert.match(markdownReport(found, lines), /\| w1 \| \*\*replace\*\*/);

@@ -8,14 +8,14 @@ import type { PlannedNode } from '../../../driver/plan/rollPlan';
 import { previousDiskFindings } from '../../../driver/plan/rules/previousRelease';
 import type { PlanOptions } from '../../../config/planner/planner';
 import { whyOf } from '../../../driver/show/reasons';
-import { BIOS, changesOf, differing } from '../../support/planner';
+import { BIOS, changesOf, differing, PLAIN } from '../../support/planner';
 import { ownInstaller, ownRelease, smallStack } from '../../support/small-stack';
 
 describe('a rollout with own images', () => {
   const stack = (b: object) => validate(smallStack({ releases: { active: 'b', a: ownRelease('1'), b } }));
   const config = stack(ownRelease('2'));
   const node: PlannedNode = {
-    ...{ name: 'c1', role: 'worker', vmId: 101, action: 'replace', known: true, urns: [] },
+    ...{ name: 'c1', role: 'worker', vmId: 101, action: 'replace', known: true, urns: [], ...PLAIN },
     ...{ from: 'v1.12.4', to: 'v1.12.4', differences: [{ kind: 'installer' }] },
   };
   const decided = (change: Partial<PlannedNode>, options: PlanOptions = {}, from = config) =>

@@ -5,10 +5,11 @@ import { ownNodeLast } from '../../../config/planner/order';
 import { ownNode, refuseOwnNode } from '../../../driver/rollout/guards/ownNode';
 import { OWN_NODE } from '../../../driver/run/choices';
 import type { PlannedNode } from '../../../driver/plan/rollPlan';
+import { PLAIN } from '../../support/planner';
 
 function node(name: string, role: PlannedNode['role'], action: PlannedNode['action'] = 'replace'): PlannedNode {
   const what = { name, role, vmId: 1, from: 'v1.11.3', to: 'v1.12.4', action };
-  return { ...what, differences: [], urns: [], known: true };
+  return { ...what, ...PLAIN, differences: [], urns: [], known: true };
 }
 
 const NODES = [node('c1', 'controlplane'), node('c2', 'controlplane'), node('w1', 'worker'), node('w2', 'worker')];

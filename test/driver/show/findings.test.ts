@@ -3,17 +3,16 @@ import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { commandAfter } from '@prox-ops/operations/runtime/findings/ways';
 import { byCause } from '../../../driver/run/findingGroups';
 import { blockerLines, findingLines, preflightLine } from '../../../driver/show/findings';
-import type { NodeChange } from '../../../operations/src/preflight/request';
 import { admitting, claiming, HOST, LivedIn } from '../../operations/storage/livedIn';
 import { deploy } from '../../operations/support/controllers';
-import { KEEPS_DISK } from '../../operations/support/preflight';
+import { KEEPS_DISK, type ChangeFields } from '../../operations/support/preflight';
 
 describe('the findings that a person reads', () => {
   let home: LivedIn;
 
   beforeEach(() => void (home = new LivedIn()));
 
-  const shown = async (nodes = ['w1'], how: Partial<NodeChange> = {}): Promise<string[]> =>
+  const shown = async (nodes = ['w1'], how: ChangeFields = {}): Promise<string[]> =>
     byCause(await home.findings(nodes, how)).flatMap(findingLines);
 
   it('say once that an application with a volume on the data disk will be down', async () => {

@@ -11,6 +11,7 @@ import { dataDiskFindings } from '../../../operations/src/preflight/rules/storag
 import { Refusal } from '../../../operations/src/runtime/findings/refusal';
 import { Lab } from '../../lab/proxmox/harness';
 import { labApi } from '../support/labApi';
+import { NO_DETAILS } from '../support/preflight';
 
 const HOLDER = 1_008_004;
 const VOLUME = `local-lvm:vm-${HOLDER}-disk-0`;
@@ -326,8 +327,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     const advice = /VM 300 on odin.*qm set 300 --delete virtio1/s;
     const blocked = async () => {
       const change = { name: ORDER.node, role: 'worker', vmId: 8004, action: 'replace', host: 'odin' } as const;
-      const hardware = { cores: 1, memory: 1, disks: [], bridges: [] };
-      const findings = await dataDiskFindings(api, 'home', [{ ...change, ...KEPT, hardware, pci: [] }]);
+      const findings = await dataDiskFindings(api, 'home', [{ ...NO_DETAILS, ...change, ...KEPT }]);
       return findings.map(({ message, found = message, next }) => `${found}: ${next?.text ?? 'nothing to do'}`);
     };
     // Detached from the node's VM, and still attached.
@@ -362,11 +362,9 @@ describe('the data disk of a node, on the API of Proxmox', () => {
 
   it('blocks the plan if it would not outlive the VM', async () => {
     const findings = async () => {
-      const { node: name, vmId, host: vmHost } = ORDER;
-      const change = { name, vmId, vmHost, role: 'worker', action: 'replace', ...KEPT } as const;
-      const all = await dataDiskFindings(api, ORDER.cluster, [
-        { ...change, hardware: { cores: 0, memory: 0, disks: [], bridges: [] }, pci: [] },
-      ]);
+      const { node: name, vmId, host } = ORDER;
+      const change = { name, vmId, vm: { host }, role: 'worker', action: 'replace', ...KEPT } as const;
+      const all = await dataDiskFindings(api, ORDER.cluster, [{ ...NO_DETAILS, ...change }]);
       return all.map(({ severity, node, code, message, found = message, next }) =>
         [severity, node, code, found, next?.text].join(' | '),
       );

@@ -85,7 +85,7 @@ describe('a broken node that the run replaces', () => {
   it('is promised a new VM only if no earlier run has begun its change', () => {
     const causes = causesOf(factsOf({}, { w1: [] }));
     const said = (unfinished: string[]) => {
-      const request = { changes: [{ name: 'w1', action: 'replace', ignoresStackFile: true }] } as PreflightRequest;
+      const request = { changes: [{ name: 'w1', action: 'replace', wanted: 'unchanged', vm: {} }] } as PreflightRequest;
       const changes = gatedChanges(request, { trouble: 'not asked' }, unfinished);
       return causeFindings(causes, { command: 'roll', changes })[0]?.message ?? '';
     };

@@ -26,10 +26,11 @@ describe('the action of a node in the preflight', () => {
       world.pod('bare', 'w1', { metadata: { ownerReferences: [] } });
       world.proxmox.datacenter.usbMappings = new Map([['zigbee', ['pve1']]]);
       world.proxmox.datacenter.hosts[0]!.brokenMappings = { 'usb/zigbee': 'not found' };
-      const node = change(world, 'w1', { usb: ['zigbee'], cpuType: 'kvm64' });
+      const hardware = { usb: ['zigbee'], cpuType: 'kvm64' };
       const snapshot = await snapshotOf(world);
       for (const action of actions) {
-        const found = findProblems(snapshot, { ...rest, changes: [{ ...node, action }] }, CONTROL_PLANES);
+        const changes = [change(world, 'w1', { ...hardware, action })];
+        const found = findProblems(snapshot, { ...rest, changes }, CONTROL_PLANES);
         assert.deepEqual(codes(found.findings, 'blocker'), blockers);
       }
     });
@@ -38,7 +39,7 @@ describe('the action of a node in the preflight', () => {
     const world = cluster();
     const snapshot = await snapshotOf(world);
     const nodes = ['w1', 'w2'].map((name) => change(world, name));
-    const upgrades = nodes.map((node) => ({ ...node, action: 'upgrade' as const }));
+    const upgrades = ['w1', 'w2'].map((name) => change(world, name, { action: 'upgrade' }));
     assert.deepEqual(nextBatch(snapshot, { ...rest, changes: upgrades }, 2).indexes, [0]);
     assert.deepEqual(nextBatch(snapshot, { ...rest, changes: nodes }, 2).indexes, [0, 1]);
   });

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS } from '../../../operations/src/runtime/contract/settings';
-import type { NodeChange, PreflightRequest } from '../../../operations/src/preflight/request';
+import type { PreflightRequest } from '../../../operations/src/preflight/request';
 import { admitting, LivedIn } from '../storage/livedIn';
-import { assertBlocks, budget, change, cluster, codes, preflight } from '../support/preflight';
+import { assertBlocks, budget, change, cluster, codes, preflight, type ChangeFields } from '../support/preflight';
 import type { World } from '../support/world';
 
 describe('a broken node in the preflight', () => {
   let world: World;
   beforeEach(() => void (world = cluster()));
 
-  const changes = (names: string[], how?: Partial<NodeChange>) => names.map((name) => change(world, name, how));
+  const changes = (names: string[], how?: ChangeFields) => names.map((name) => change(world, name, how));
   const blocking = async (names: string[], more?: Partial<PreflightRequest>) =>
     codes(await preflight(world, changes(names), more), 'blocker');
 

@@ -3,10 +3,10 @@ import { leave } from '../../../operations/src/migrations/storedProviders';
 import type { NodeChange } from '../../../operations/src/preflight/request';
 import { admitting, LivedIn } from '../storage/livedIn';
 import { NodeSteps } from '../storage/nodeSteps';
-import { assertBlocks, change, cluster, codes, preflight, KEEPS_DISK } from '../support/preflight';
+import { assertBlocks, change, cluster, codes, preflight, KEEPS_DISK, type ChangeFields } from '../support/preflight';
 import { World } from '../support/world';
 
-const FINISH: Partial<NodeChange> = { action: 'finish' };
+const FINISH: ChangeFields = { action: 'finish' };
 
 function lose(world: World, ...names: string[]): void {
   for (const name of names) {

@@ -286,14 +286,14 @@ describe('preflight of a rollout', () => {
     const own = change(world, 'w1');
     world.proxmox.add(own.vmId, 'Talos-Worker.01');
     assertBlocks(await preflight(world, [own]), 'vm-id-reused', 'Talos-Worker.01 on pve1');
-    assert.deepEqual(blockers(await preflight(world, [{ ...own, vmName: 'Talos-Worker.01' }])), []);
+    assert.deepEqual(blockers(await preflight(world, [{ ...own, vm: { name: 'Talos-Worker.01' } }])), []);
   });
 
   it('lets a node be replaced whose VM was deleted by hand, but not be changed in place', async () => {
-    const own = change(world, 'w1');
+    const [own, inPlace] = [change(world, 'w1'), change(world, 'w1', { action: 'upgrade' })];
     world.proxmox.vms.delete(own.vmId);
     assert.deepEqual(blockers(await preflight(world, [own])), []);
-    assertBlocks(await preflight(world, [{ ...own, action: 'upgrade' }]), 'vm-missing-in-place', 'VM 8011');
+    assertBlocks(await preflight(world, [inPlace]), 'vm-missing-in-place', 'VM 8011');
   });
 
   it('blocks a VM that Proxmox has locked, unless that is for a backup', async () => {
@@ -311,7 +311,7 @@ describe('preflight of a rollout', () => {
   });
 
   it('does not block a VM that was migrated to another host', async () => {
-    assert.deepEqual(blockers(await preflight(world, [change(world, 'w1', { vmHost: 'pve2' })])), []);
+    assert.deepEqual(blockers(await preflight(world, [change(world, 'w1', { vm: { host: 'pve2' } })])), []);
   });
 
   it('offers a migrated VM to stay where it is, if its old host is offline', async () => {
@@ -322,7 +322,11 @@ describe('preflight of a rollout', () => {
       difference: { node: 'w1', of: 'host', setting: 'host', found: 'pve2', wanted: 'pve1' },
       ways: { keep: { text: 'Keep it.' }, undo: { text: 'Undo it.' } },
     };
-    const request = { changes: [change(world, 'w1', { vmHost: 'pve2' })], prepare: [], settings: DEFAULT_SETTINGS };
+    const request = {
+      changes: [change(world, 'w1', { vm: { host: 'pve2' } })],
+      prepare: [],
+      settings: DEFAULT_SETTINGS,
+    };
     const { findings } = findProblems(await snapshotOf(world), request, CONTROL_PLANES, undefined, {
       compared: [migration],
     });

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { healthBeforeDrain } from '../../../operations/src/checks/healthBeforeDrain';
 import { findProblems } from '../../../operations/src/guards/findProblems';
-import type { NodeChange } from '../../../operations/src/preflight/request';
 import { join } from '../../../operations/src/lifecycle/steps';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { ownChecks } from '../../../operations/src/checks/own/ownChecks';
@@ -10,7 +9,7 @@ import { effectsOf } from '../../../operations/src/runtime/contract/nodeChange';
 import type { Finding } from '../../../operations/src/runtime/findings/finding';
 import { takeClusterSnapshot } from '../../../operations/src/preflight/snapshot';
 import { expectStepError } from '../support/expectStepError';
-import { change, cluster, CONTROL_PLANES } from '../support/preflight';
+import { change, cluster, CONTROL_PLANES, type ChangeFields } from '../support/preflight';
 import { newRound } from '../../../operations/src/cluster/check';
 import { ClusterView } from '../../../operations/src/cluster/view';
 
@@ -45,7 +44,7 @@ export class LivedIn {
     });
   }
 
-  async findings(nodes = ['w1'], how: Partial<NodeChange> = {}): Promise<Finding[]> {
+  async findings(nodes = ['w1'], how: ChangeFields = {}): Promise<Finding[]> {
     const { world } = this;
     const context = await this.context();
     const snapshot = await takeClusterSnapshot(
@@ -60,7 +59,7 @@ export class LivedIn {
   }
 
   /** All blockers, and the warnings about storage, one on each line. */
-  async plan(nodes = ['w1'], how: Partial<NodeChange> = {}): Promise<string> {
+  async plan(nodes = ['w1'], how: ChangeFields = {}): Promise<string> {
     return (await this.findings(nodes, how))
       .filter(({ severity, topic }) => severity === 'blocker' || topic === 'storage')
       .map(
@@ -71,7 +70,7 @@ export class LivedIn {
   }
 
   /** Asserts that the plan has this blocker, and that the first step stops for it. Both must show the facts. */
-  async refuses(code: string, how: Partial<NodeChange> = {}, facts = /./): Promise<void> {
+  async refuses(code: string, how: ChangeFields = {}, facts = /./): Promise<void> {
     const findings = await this.findings(['w1'], how);
     const blocker = findings.find((one) => one.severity === 'blocker' && one.code === code);
     const { message = '', next } = blocker ?? assert.fail(`no ${code} in ${JSON.stringify(findings)}`);
@@ -85,7 +84,7 @@ export class LivedIn {
     await this.world.clock.run(join('turn', this.world.inputs('w1'), ctx, deps));
   }
 
-  firstStep(how: Partial<NodeChange> = {}, node = 'w1'): Promise<void> {
+  firstStep(how: ChangeFields = {}, node = 'w1'): Promise<void> {
     const { ctx, deps } = this.world.run('run-1');
     const inputs = this.world.inputs(node, how.dataDisk && { keepsDataDisk: true });
     const action = how.action && effectsOf({ action: how.action }).vm === 'kept' ? 'reboot' : 'replace';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
+import { omit, pick } from 'es-toolkit';
 import { findProblems } from '../../../operations/src/guards/findProblems';
-import type { NodeChange, PreflightRequest } from '../../../operations/src/preflight/request';
+import type { NodeChange, PreflightRequest, WantedVm } from '../../../operations/src/preflight/request';
 import { DEFAULT_SETTINGS } from '../../../operations/src/runtime/contract/settings';
 import { nodesOfHost } from '../../../operations/src/preflight/rules/cluster/host';
 import type { NodeTarget } from '../../../operations/src/runtime/contract/contract';
@@ -10,12 +11,26 @@ import { published, type PublishedFinding } from '../../../operations/src/runtim
 import type { BlockerCode } from '../../../operations/src/runtime/findings/findingCodes';
 import { addressOf, World } from './world';
 import { ClusterView } from '../../../operations/src/cluster/view';
+import type { MethodFields } from '../../support/methods';
 
 export const CONTROL_PLANES = ['c1', 'c2', 'c3'].map(addressOf);
 export const NODES = ['c1', 'c2', 'c3', 'w1', 'w2', 'w3'];
 export const RELEASE = { talos: 'v1.13.0', kubernetes: 'v1.36.3' };
 /** The part of a change by which the next VM gets the node's data disk. */
 export const KEEPS_DISK = { dataDisk: { custody: 'held', change: 'replace' } } as const;
+
+export const HARDWARE = { cores: 4, memory: 16384, disks: [{ storage: 'ceph', size: 100 }], bridges: ['vmbr0'] };
+const OF_WANTED_VM = [
+  'hardware',
+  'pci',
+  'usb',
+  'directories',
+  'mtus',
+  'template',
+  'cpuType',
+  'pool',
+  'dataSlots',
+] as const;
 
 /** The user would paste it. */
 const FULL_STOP_IN_COMMAND = /: (npx prox-ops|kubectl|qm|pve\w+) ((?!\. ).)*\.$/m;
@@ -44,13 +59,20 @@ export function cluster(): World {
   return world;
 }
 
-export function change(world: World, name: string, more: Partial<NodeChange> = {}): NodeChange {
+/** The fields of any change, with those of its wanted VM. */
+export type ChangeFields = Partial<Omit<NodeChange, 'action'> & WantedVm & MethodFields>;
+
+export function change(world: World, name: string, more: ChangeFields = {}): NodeChange {
   const { role, vmId, host, address } = world.inputs(name).node;
-  return {
-    ...{ name, role, vmId, host, address, action: 'replace', release: RELEASE, pci: [] },
+  const wanted: WantedVm = {
+    ...{ hardware: HARDWARE, pci: [], usb: [], directories: [], mtus: [] },
     template: { vmId: 9000, name: 'talos-1-13-0-standard-pve1', host: 'pve1' },
-    hardware: { cores: 4, memory: 16384, disks: [{ storage: 'ceph', size: 100 }], bridges: ['vmbr0'] },
-    ...more,
+    ...pick(more, OF_WANTED_VM),
+  };
+  return {
+    ...{ name, role, vmId, host, address, vm: {}, from: undefined },
+    ...{ action: 'replace', release: RELEASE, edits: ['configuration'], alwaysEvacuates: false, wanted },
+    ...omit(more, OF_WANTED_VM),
   };
 }
 
@@ -84,9 +106,10 @@ export function moveToSecondHost({ proxmox }: World, names: string[]): void {
 export function hostPreflight(snapshot: ClusterSnapshot, all: NodeTarget[], settings = DEFAULT_SETTINGS) {
   const host = 'pve2';
   const nodes = nodesOfHost(snapshot, host, all);
-  const kept = { action: 'restart', ignoresStackFile: true, host } as const;
-  const hardware = { cores: 0, memory: 0, disks: [], bridges: [] };
-  const changes = nodes.map((node) => ({ ...node, ...kept, hardware, pci: [] }));
+  const changes = nodes.map((node): NodeChange => ({
+    ...{ ...node, host, vm: {}, from: undefined },
+    ...{ action: 'restart', wanted: 'unchanged', edits: [], alwaysEvacuates: false },
+  }));
   const request = { command: 'host drain' as const, host, changes, prepare: [], settings };
   return { nodes, ...findProblems(snapshot, request, CONTROL_PLANES, () => true) };
 }
@@ -120,3 +143,12 @@ export function budget(world: World, name: string, status: object, spec: object 
     status,
   });
 }
+
+/** The rest of a change of which a test needs only the node and its method. */
+export const NO_DETAILS = {
+  vm: {},
+  from: undefined,
+  edits: [],
+  alwaysEvacuates: false,
+  wanted: 'unknown',
+} satisfies Partial<NodeChange>;

@@ -1,4 +1,4 @@
-import type { NodeChange } from '../../preflight/request.js';
+import { type NodeChange, followsStackFile, wantedVmOf } from '../../preflight/request.js';
 import { creatableFindings } from '../../preflight/rules/proxmox/creatable.js';
 import { haManagerFindings } from '../../preflight/rules/proxmox/haManager.js';
 import {
@@ -69,7 +69,7 @@ export const PROXMOX_RULES = {
     beforeNode: ifItHasVm(refuseLostContents),
   },
   'data disk that no VM gets': {
-    concerns: (change) => leavesService(change) && !change.ignoresStackFile,
+    concerns: (change) => leavesService(change) && followsStackFile(change),
     beforeRun: 'by the driver',
     beforeNode: { never: 'It blocks only if a VM is gone, and a direct update refuses to begin then.' },
   },
@@ -96,7 +96,7 @@ export const PROXMOX_RULES = {
     concerns: (change) => isDrained(change) && !change.metal && change.action !== 'remove',
     passedBy: ['unfinished node'],
     beforeRun: withSite(({ changes }, site) =>
-      changes.flatMap((change) => memoryFindings(site, change, change.hardware.memory)),
+      changes.flatMap((change) => memoryFindings(site, change, wantedVmOf(change)?.hardware.memory ?? 0)),
     ),
     beforeNode: inDirectUpdate(refuseTooMuchMemory),
   },

@@ -1,4 +1,4 @@
-import type { NodeChange } from '../../preflight/request.js';
+import { followsStackFile } from '../../preflight/request.js';
 import { refuseLostDevices } from '../../preflight/rules/proxmox/lostSettings.js';
 import { isDrained, replacesVm, waitsForCluster } from '../../runtime/contract/nodeChange.js';
 import {
@@ -10,8 +10,6 @@ import {
 } from '../nextMachine.js';
 import { refuseLostSettings } from '../directUpdate.js';
 import { ifInService, ifItHasVm, inDirectUpdate, ONLY_WARNS, type Rules, WHOLE_STACK } from '../rule.js';
-
-const followsStackFile = ({ ignoresStackFile }: NodeChange): boolean => !ignoresStackFile;
 
 /** What the state, Pulumi's preview and the stack file show. */
 export const STACK_FILE_RULES = {

@@ -2,9 +2,10 @@ import { apiServerDowngrades } from '../../preflight/rules/versions/apiServerDow
 import { inOrderOfRun } from '../../preflight/rules/versions/orderOfRun.js';
 import { upgraderFindings } from '../../preflight/rules/versions/otherUpgraders.js';
 import { versionFindings, versionProblem, type VersionProblem } from '../../preflight/rules/versions/versions.js';
-import { isDrained, waitsForCluster } from '../../runtime/contract/nodeChange.js';
+import { isDrained, waitsForCluster, partOf } from '../../runtime/contract/nodeChange.js';
 import { refuseUnsupportedRelease } from '../directUpdate.js';
 import { ifInService, ifItHasVm, type Question, type Rules, withApi } from '../rule.js';
+import { followsStackFile } from '../../preflight/request.js';
 
 const olderApiServers = withApi((request, state, { snapshot }, { unfinished, withOldVm = [] }) => {
   const changes = inOrderOfRun(request.changes, unfinished, withOldVm, snapshot);
@@ -25,14 +26,14 @@ const checkRelease = ifInService(ifItHasVm(refuseUnsupportedRelease));
 /** Whether Talos, Kubernetes and etcd support the next release. */
 export const VERSION_RULES = {
   'older API server on a new VM': {
-    concerns: ({ role, part }) => role === 'controlplane' && part === undefined,
+    concerns: (change) => change.role === 'controlplane' && partOf(change) === undefined,
     commands: ['up', 'roll', 'rollback'],
     beforeRun: olderApiServers,
     beforeNode: checkRelease,
   },
   // The other blockers of an older release in place advise a new VM, which alone would not help.
   'older API server in place': {
-    concerns: ({ part }) => part === 'control plane',
+    concerns: (change) => partOf(change) === 'control plane',
     commands: ['up', 'roll'],
     passedBy: ['unfinished node', 'ended drain'],
     hidesOthers: true,
@@ -67,7 +68,7 @@ export const VERSION_RULES = {
     beforeNode: checkRelease,
   },
   'other upgraders': {
-    concerns: (change) => change.release !== undefined && !change.ignoresStackFile,
+    concerns: (change) => change.release !== undefined && followsStackFile(change),
     passedBy: ['rollback', 'unfinished run'],
     beforeRun: withApi(({ changes }, { nodes, upgraders = [] }) => upgraderFindings(changes, nodes, upgraders)),
     beforeNode: checkRelease,

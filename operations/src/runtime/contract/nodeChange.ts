@@ -1,22 +1,66 @@
-import type { NextVm, StepChange } from './contract.js';
+import type { NextVm, StepChange, Role } from './contract.js';
 import type { Harm } from './permission.js';
+import type { PlannedDisk } from './diskTerms.js';
 
 /** The methods for new settings, from the gentlest on. See `SettingsMethod`. */
 export const OF_SETTINGS = ['apply', 'drain', 'reboot', 'restart'] as const;
 export type SettingsAction = (typeof OF_SETTINGS)[number];
 
-/**
- * The method that the planner has chosen for a node.
- * - replace: delete the VM and create a new one. roll back: the same, with its previous release.
- * - finish: continue an interrupted replacement.
- * - upgrade: install another Talos in place. kubernetes: update only Kubernetes, without a reboot.
- * - add, remove: the node joins or leaves the cluster for good.
- */
-export type NodeAction =
-  'replace' | 'roll back' | 'finish' | 'upgrade' | 'kubernetes' | 'add' | 'remove' | SettingsAction;
-
 /** Kubernetes is upgraded in two parts, as `talosctl upgrade-k8s` does it: all API servers first, then the kubelets. */
 export type KubernetesPart = 'control plane' | 'kubelet';
+
+/** All that can happen to a node, with what only that method has. The planner chooses it. */
+export type Method =
+  /** New settings, or another Talos in place. With `keepsRelease`, a later change gives the node a part of its new release. */
+  | { action: SettingsAction | 'upgrade'; keepsRelease?: true }
+  /** Only Kubernetes is updated, without a reboot. The planner gives a control plane one change for each part. */
+  | { action: 'kubernetes'; part?: KubernetesPart }
+  /**
+   * The VM is deleted, and a new one is created. `roll back` gives it the previous release, and `finish` continues an
+   * interrupted replacement. `nextVmId`: only if the new VM gets another id.
+   */
+  | { action: 'replace' | 'roll back' | 'finish'; nextVmId?: number }
+  /** The node joins for the first time. With `losesVm`, the VM that an earlier run has begun for it is replaced. */
+  | { action: 'add'; losesVm?: true }
+  /** The node leaves the cluster for good. */
+  | { action: 'remove' };
+
+export type NodeAction = Method['action'];
+
+/** The node that a method changes, as it is before. */
+export interface ChangedNode {
+  name: string;
+  role: Role;
+  /** It has no VM, so every change of it is in place. */
+  metal?: true;
+  /** Of its present VM, or of its first one. 0 for a node without a VM. */
+  vmId: number;
+  vm: PresentVm;
+  /** The Talos release that it runs. Undefined for a new node. */
+  from: string | undefined;
+  /** Ask `plannedFate` what happens to it. Absent: it has none. */
+  dataDisk?: PlannedDisk;
+}
+
+/** What is known about the VM that a node has. Empty for a new node. */
+export interface PresentVm {
+  /** An adopted VM keeps its name until it is replaced, so this may not be the name of the node. */
+  name?: string;
+  /** A VM on another host is not deleted. */
+  host?: string;
+  /** Of its system disk. */
+  storage?: string;
+  /** Of the node when it last joined, or that of its half-built VM. */
+  address?: string;
+  /** A new VM would be the clone of another template. */
+  hasOldTemplate?: true;
+  /**
+   * - gone: it no longer exists, and no run has deleted it.
+   * - system disk: only that is lost. The rest of the VM is deleted like any other VM.
+   * - deleted: an interrupted run has deleted it.
+   */
+  loss?: 'gone' | 'system disk' | 'deleted';
+}
 
 export interface WithAction {
   action: NodeAction;
@@ -95,6 +139,30 @@ export function leavesService(change: WithAction): boolean {
 }
 
 /** The node is new, and no earlier run has begun a VM for it. A new physical node counts, too. */
-export function isUnbuilt({ action, vmName }: WithAction & { vmName?: string }): boolean {
-  return action === 'add' && vmName === undefined;
+export function isUnbuilt({ action, vm }: WithAction & Pick<ChangedNode, 'vm'>): boolean {
+  return action === 'add' && vm.name === undefined;
+}
+
+/** Its VM no longer exists, or has lost its system disk, and no run has deleted it. */
+export function isVmGone({ vm: { loss } }: Pick<ChangedNode, 'vm'>): boolean {
+  return loss === 'gone' || loss === 'system disk';
+}
+
+/** The id that the VM of the node has after the change. */
+export function nextVmIdOf(change: Method & Pick<ChangedNode, 'vmId'>): number {
+  return ('nextVmId' in change ? change.nextVmId : undefined) ?? change.vmId;
+}
+
+export function partOf(method: Method): KubernetesPart | undefined {
+  return method.action === 'kubernetes' ? method.part : undefined;
+}
+
+/** Whether a later change gives the node a part of its new release. */
+export function keepsRelease(method: Method): boolean {
+  return 'keepsRelease' in method && method.keepsRelease === true;
+}
+
+/** Whether the node is new, and the VM that an earlier run has begun for it is replaced. */
+export function losesBegunVm(method: Method): boolean {
+  return method.action === 'add' && method.losesVm === true;
 }

@@ -14,7 +14,7 @@ import { started, timed } from '../../../support/events';
 const node = 'w1';
 const vm = { before: { memory: { dedicated: 32_768 } }, after: { memory: { dedicated: 40_960 } }, ops: ['update'] };
 const differences = propertyDifferences({ ...vm, paths: ['memory'] } as unknown as ResourceChange);
-const changes = changesOf({ action: 'restart', differences } as PlannerChange);
+const changes = changesOf({ action: 'restart', differences, vm: {} } as PlannerChange);
 const down = { severity: 'warning', topic: 'pod', node, object: 'pod', expected: '', found: '', remedy: '' } as const;
 const during = (phase: Phase, from: number, to: number): [number, RunEvent][] => [
   [from, { type: 'phase.started', node, phase }],

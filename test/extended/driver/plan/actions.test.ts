@@ -42,6 +42,7 @@ import {
 } from '../../../support/drifted-worker';
 import { ClusterView } from '@prox-ops/operations/cluster/view';
 import { readFacts } from '@prox-ops/operations/diagnosis/readFacts';
+import { PLAIN } from '../../../support/planner';
 
 describe('what an owner does in Proxmox', () => {
   let lab: Lab;
@@ -364,9 +365,12 @@ describe('what an owner does in Proxmox', () => {
     lab.cluster.site.vms.find(vmId)!.config['option-of-next-year'] = '1';
     const compared = await compare();
     const severities = (action: string): string[] =>
-      findingsOfPlan(config, compared, [{ name: node, action, differences: [] } as unknown as PlannedNode], []).map(
-        ({ severity }) => severity,
-      );
+      findingsOfPlan(
+        config,
+        compared,
+        [{ name: node, action, differences: [], ...PLAIN } as unknown as PlannedNode],
+        [],
+      ).map(({ severity }) => severity);
     assert.deepEqual([severities('replace'), severities('reboot')], [['blocker'], ['warning']]);
     assert.deepEqual(
       [compared.manualChanges[0]?.action, adviceOf(compared.manualChanges[0]!).command?.[2]],

@@ -10,6 +10,7 @@ import { isDiskful } from '../../../../operations/src/systems/linstor/rules';
 import { diskful } from '../../support/linstor';
 import { POOL } from '../../support/linstorCluster';
 import type { LinstorSnapshot } from '../../../../operations/src/systems/linstor/client/types';
+import { NO_DETAILS } from '../../support/preflight';
 
 const RELEASE = { talos: 'v1.13.0', kubernetes: 'v1.36.3' };
 const KIB_PER_GIB = 1024 * 1024;
@@ -151,14 +152,17 @@ function schedulable(name: string): Node {
 
 function change(name: string, index: number, host: number): NodeChange {
   return {
+    ...NO_DETAILS,
     name,
     role: name.startsWith('c') ? 'controlplane' : 'worker',
     vmId: 8000 + index,
     action: 'replace',
     release: RELEASE,
-    template: { vmId: 9000 + host, name: `talos-${host}`, host: `pve${host}` },
-    hardware: { cores: 4, memory: 16384, disks: [], bridges: [] },
-    pci: [],
+    wanted: {
+      template: { vmId: 9000 + host, name: `talos-${host}`, host: `pve${host}` },
+      hardware: { cores: 4, memory: 16384, disks: [], bridges: [] },
+      ...{ pci: [], usb: [], directories: [], mtus: [] },
+    },
   };
 }
 

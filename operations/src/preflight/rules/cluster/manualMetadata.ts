@@ -3,7 +3,7 @@ import { fitIntoLease, manualMetadataOf, partsOf, taintText } from '../../../nod
 import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
 import { named } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
-import { replacesVm } from '../../../runtime/contract/nodeChange.js';
+import { replacesVm, isVmGone } from '../../../runtime/contract/nodeChange.js';
 import type { NodeChange } from '../../request.js';
 import type { KubernetesState } from '../../snapshot.js';
 
@@ -14,7 +14,7 @@ export function manualMetadataFindings(changes: NodeChange[], { nodes, lease }: 
   return changes.flatMap((change) => {
     const node = nodes.find(({ metadata }) => metadata.name === change.name);
     if (change.action === 'remove') return node ? ofRemoval(node) : [];
-    if (!replacesVm(change) && change.isVmGone !== true) return [];
+    if (!replacesVm(change) && !isVmGone(change)) return [];
     if (node) return node.spec?.providerID ? ofCloudController(node) : [];
     return lease?.inProgress.some((one) => one.node === change.name) ? [] : ofDeletedNode(change.name);
   });

@@ -30,15 +30,15 @@ interface Ports {
  * and the other node could get the configuration of this one.
  */
 export async function usedAddresses(
-  changes: Pick<NodeChange, 'name' | 'action' | 'address' | 'vmName' | 'vmAddress' | 'metal'>[],
+  changes: Pick<NodeChange, 'name' | 'action' | 'address' | 'vm' | 'metal'>[],
   { vip, macs, guests }: Cluster,
   ports: Ports = { signOfUse, delay: (ms) => realClock.delay(ms) },
 ): Promise<Finding[]> {
   // The VM of an interrupted first join may answer itself. A machine without a VM must answer, and is known by its UUID.
   const added = changes.filter((change) => isUnbuilt(change) && !change.metal);
-  const moved = changes.filter(({ address, vmAddress = address }) => vmAddress !== address);
+  const moved = changes.filter(({ address, vm }) => (vm.address ?? address) !== address);
   // A first build deletes all the VMs that it replaces at once.
-  const freed = vip === undefined ? [] : moved.map(({ vmAddress }) => vmAddress);
+  const freed = vip === undefined ? [] : moved.map(({ vm }) => vm.address);
   const owners = [...added, ...moved, { name: 'cluster.vip', address: vip }].flatMap(({ name, address }) =>
     address === undefined || isLoopback(address) || freed.includes(address) ? [] : { name, address },
   );

@@ -72,7 +72,8 @@ export function noSnapshotFindings(changes: ChangeForRules[]): Finding[] {
 }
 
 function withoutMember(view: EtcdView, change: ChangeForRules, runner: Runner, causes: Diagnosed[]): FindingOrList {
-  const { name, address, vmAddress = address } = change;
+  const { name, address } = change;
+  const vmAddress = change.vm?.address ?? address;
   if (address && vmAddress && vmAddress !== address && memberAt(view, vmAddress)?.hostname === name)
     return otherAddress(name, vmAddress);
   const advise = (finding: Finding): Finding => withWayOut(finding, name, view, causes);

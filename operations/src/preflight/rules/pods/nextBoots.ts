@@ -1,7 +1,7 @@
 import { type BootsWith, nextBootFindings } from '../../../node/bootGuard.js';
 import type { Finding } from '../../../runtime/findings/finding.js';
 import { effectsOf } from '../../../runtime/contract/nodeChange.js';
-import type { NodeChange, PreflightRequest } from '../../request.js';
+import { type NodeChange, type PreflightRequest, keepsConfiguration } from '../../request.js';
 import type { ClusterSnapshot } from '../../snapshot.js';
 import { planKeepsDisk } from '../storage/plannedFate.js';
 
@@ -25,6 +25,6 @@ export function nextBoots(
 /** The first step of a reboot judges the new configuration. */
 function bootsWith(change: NodeChange): BootsWith {
   if (effectsOf(change).vm !== 'kept') return 'data disks';
-  if (change.action === 'reboot') return change.keepsConfiguration ? 'all disks' : 'none';
+  if (change.action === 'reboot') return keepsConfiguration(change) ? 'all disks' : 'none';
   return change.action === 'upgrade' || change.action === 'restart' ? 'all disks' : 'none';
 }

@@ -5,22 +5,24 @@ import { holderId } from '../../../dataDisk/holder.js';
 import { findingsAbout, type Finding } from '../../../runtime/findings/finding.js';
 import { person } from '../../../runtime/findings/ways.js';
 import { capitalized } from '../../../runtime/words.js';
-import type { NodeChange } from '../../request.js';
+import { type NodeChange, wantedVmOf, wantedDisksOf, type WantedVm } from '../../request.js';
 import { diskHolderName } from '../../../clients/diskSlots.js';
+import { nextVmIdOf } from '../../../runtime/contract/nodeChange.js';
 
 const { blocker } = findingsAbout('proxmox');
 
 /** Whether Proxmox would create the next VMs of these changes, and their holders. */
 export function creatableFindings(site: ProxmoxSite, changes: NodeChange[]): Finding[] {
-  return changes
-    .map((change) => ({ ...change, vmId: change.nextVmId ?? change.vmId }))
-    .flatMap((next) => [...creationProblems(site, next), ...holderProblems(site, next)]);
+  return changes.flatMap((change) => [
+    ...creationProblems(site, { ...wantedVmOf(change), name: change.name, vmId: nextVmIdOf(change) }),
+    ...holderProblems(site, change),
+  ]);
 }
 
 /** Settings with which a deleted VM could never be created or booted again, not even by a rollback. */
 export function creationProblems(
   site: ProxmoxSite,
-  { name: node, vmId, cpuType }: Pick<NodeChange, 'name' | 'vmId' | 'cpuType'>,
+  { name: node, vmId, cpuType }: Pick<NodeChange, 'name' | 'vmId'> & Pick<WantedVm, 'cpuType'>,
 ): Finding[] {
   const cpu = cpuTypeProblem(cpuType ?? '');
   const message = `${node} would not boot on a new VM, because Talos does not run on the CPU type ${cpuType}.`;
@@ -32,8 +34,9 @@ export function creationProblems(
 }
 
 /** A new data disk needs a further VM, which owns it. */
-function holderProblems(site: ProxmoxSite, { name: node, vmId, hardware, dataSlots }: NodeChange): Finding[] {
-  return (dataSlots ?? (hardware.disks.length > 1 ? [1] : []))
+function holderProblems(site: ProxmoxSite, change: NodeChange): Finding[] {
+  const [node, vmId] = [change.name, nextVmIdOf(change)];
+  return (wantedVmOf(change)?.dataSlots ?? (wantedDisksOf(change).length > 1 ? [1] : []))
     .filter((slot) => !site.guests.some(({ name }) => name === diskHolderName({ node, slot })))
     .flatMap((slot) => refusedId(site, holderId(vmId, slot), node));
 }

@@ -11,7 +11,7 @@ import { person } from '../../../runtime/findings/ways.js';
 import { gib } from '../../../systems/linstor/placement.js';
 import { isUnbuilt, effectsOf } from '../../../runtime/contract/nodeChange.js';
 import { newDisks } from './newVms.js';
-import type { NodeChange, PreparedTemplate } from '../../request.js';
+import { type NodeChange, type PreparedTemplate, wantedDisksOf } from '../../request.js';
 import { GIB } from '../../../runtime/sizes.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
@@ -22,7 +22,7 @@ const { blocker, warning } = findingsAbout('proxmox');
  */
 export function diskSpaceFindings(site: ProxmoxSite, changes: NodeChange[], prepare: PreparedTemplate[]): Finding[] {
   return changes.flatMap((change, index) => {
-    const [system] = change.hardware.disks;
+    const [system] = wantedDisksOf(change);
     const storage = site.storages.find(({ name, host }) => name === system?.storage && host === change.host);
     if (!system || storage?.free === undefined || !isHostOnline(site, change.host)) return [];
     if (isStorageFull(storage) && effectsOf(change).vm !== 'kept' && !isUnbuilt(change))
@@ -73,10 +73,10 @@ function reaches({ shared, host }: SiteStorage, from: string | undefined): boole
  * `doubtful`: those of them that may be on another storage.
  */
 function oldDisk(site: ProxmoxSite, storage: SiteStorage, change: NodeChange): { bytes: number; doubtful: number } {
-  const { vmId, vmStorage } = change;
+  const { vmId, vm } = change;
   const bytes = site.guests.find(({ vmid, host }) => vmid === vmId && reaches(storage, host))?.disk ?? 0;
   if (effectsOf(change).vm === 'kept') return { bytes, doubtful: 0 };
-  if (vmStorage !== undefined) return { bytes: vmStorage === storage.name ? bytes : 0, doubtful: 0 };
+  if (vm.storage !== undefined) return { bytes: vm.storage === storage.name ? bytes : 0, doubtful: 0 };
   const hasOthers = site.storages.some(
     (one) => one !== storage && one.host === storage.host && canStore(one, 'images'),
   );
@@ -85,9 +85,9 @@ function oldDisk(site: ProxmoxSite, storage: SiteStorage, change: NodeChange): {
 
 /** The bytes that a change takes from the storage. Negative if it frees some. */
 function growth(site: ProxmoxSite, storage: SiteStorage, change: NodeChange): number {
-  const disks = isUnbuilt(change) ? newDisks(site, change) : change.hardware.disks.slice(0, 1);
+  const disks = isUnbuilt(change) ? newDisks(site, change) : wantedDisksOf(change).slice(0, 1);
   const here = reaches(storage, change.host) ? disks.filter((disk) => disk.storage === storage.name) : [];
-  const leaves = effectsOf(change).vm !== 'kept' && change.vmStorage === storage.name;
+  const leaves = effectsOf(change).vm !== 'kept' && change.vm.storage === storage.name;
   if (here.length === 0 && !leaves) return 0;
   return here.reduce((sum, { size }) => sum + size * GIB, -oldDisk(site, storage, change).bytes);
 }

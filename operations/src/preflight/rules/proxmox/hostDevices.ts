@@ -6,13 +6,15 @@ import type { VmOptions } from '../../../vmOptions/vmOptions.js';
 import { findingsAbout, type Finding } from '../../../runtime/findings/finding.js';
 import { refuseBlockers } from '../../../runtime/findings/refusal.js';
 import { type WithAction, effectsOf, nextVmOf } from '../../../runtime/contract/nodeChange.js';
-import type { NodeChange } from '../../request.js';
+import type { NodeChange, WantedVm } from '../../request.js';
 import { ended } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
 
-export type VmDevices = Pick<NodeChange, 'name' | 'host' | 'pci' | 'usb' | 'directories' | 'pool' | 'mtus'> &
+export type VmDevices = Pick<NodeChange, 'name' | 'host'> &
+  Pick<WantedVm, 'pci' | 'pool'> &
+  Partial<Pick<WantedVm, 'usb' | 'directories' | 'mtus'>> &
   Partial<WithAction>;
 
 /** Mappings, devices, pools and MTUs without which Proxmox does not create or start the new VM. */

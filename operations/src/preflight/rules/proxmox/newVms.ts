@@ -6,7 +6,7 @@ import { named } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
 import { gib } from '../../../systems/linstor/placement.js';
 import { isUnbuilt } from '../../../runtime/contract/nodeChange.js';
-import type { NodeChange } from '../../request.js';
+import { type NodeChange, wantedVmOf, wantedDisksOf, type WantedVm } from '../../request.js';
 import { GIB, MIB } from '../../../runtime/sizes.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
@@ -28,7 +28,7 @@ export function newVmFindings(site: ProxmoxSite, changes: NodeChange[]): Finding
 function memoryOfAll({ name: host, memory, memoryUsed }: ProxmoxSite['hosts'][number], added: NodeChange[]): Finding[] {
   if (memory === undefined || memoryUsed === undefined) return [];
   const nodes = added.filter((node) => node.host === host);
-  const [sizes, free] = [nodes.map(({ hardware }) => hardware.memory * MIB), memory - memoryUsed];
+  const [sizes, free] = [nodes.map((node) => (wantedVmOf(node)?.hardware.memory ?? 0) * MIB), memory - memoryUsed];
   if (nodes.length < 2 || sum(sizes) <= free || sizes.every((size) => size > free)) return [];
   return [
     warning('memory-scarce-for-all', {
@@ -60,9 +60,9 @@ function disksOfAll(site: ProxmoxSite, storage: SiteStorage, added: NodeChange[]
 }
 
 /** A node finds the data disks of its earlier VMs again. */
-export function newDisks({ guests }: ProxmoxSite, change: NodeChange): NodeChange['hardware']['disks'] {
-  const { name: node, hardware, dataSlots = [1] } = change;
-  return hardware.disks.filter((_, index) => {
+export function newDisks({ guests }: ProxmoxSite, change: NodeChange): WantedVm['hardware']['disks'] {
+  const [node, dataSlots] = [change.name, wantedVmOf(change)?.dataSlots ?? [1]];
+  return wantedDisksOf(change).filter((_, index) => {
     const slot = dataSlots[index - 1];
     return slot === undefined || !guests.some(({ name }) => name === diskHolderName({ node, slot }));
   });

@@ -10,10 +10,16 @@ import {
 } from '../../../clients/proxmox/inventory.js';
 import { gib } from '../../../systems/linstor/placement.js';
 import { LOST_STATE } from '../../../runtime/findings/runbooks.js';
-import { effectsOf } from '../../../runtime/contract/nodeChange.js';
+import { effectsOf, nextVmIdOf } from '../../../runtime/contract/nodeChange.js';
 import { refusedId } from './creatable.js';
 import { findingsAbout, type Finding, type FindingOrList, type WayOut } from '../../../runtime/findings/finding.js';
-import type { PreflightRequest, PreparedTemplate, NodeChange } from '../../request.js';
+import {
+  type PreflightRequest,
+  type PreparedTemplate,
+  type NodeChange,
+  wantedVmOf,
+  type WantedVm,
+} from '../../request.js';
 import { missingDevices, type VmDevices } from './hostDevices.js';
 import { proxOps } from '../../../runtime/findings/remedy.js';
 import { named, sentence } from '../../../runtime/words.js';
@@ -46,7 +52,7 @@ export function vmFindings(site: ProxmoxSite, { changes, prepare }: PreflightReq
     changes.flatMap((change) => [
       staysOnHost(change) ? [] : hostUnavailable(site, change),
       inProgress.includes(change.name) ? [] : machine(site, change),
-      change.action === 'remove' ? [] : newMachine(site, change, prepare),
+      newMachine(site, change, prepare),
     ]),
     diskSpaceFindings(site, changes, prepare),
     newVmFindings(site, changes),
@@ -66,13 +72,13 @@ function hostUnavailable(site: ProxmoxSite, { name: node, host }: Pick<NodeChang
 }
 
 /** The VM with the node's id must belong to the node. For a new node, the id must be free. */
-function machine(site: ProxmoxSite, { name: node, vmId, vmName, action }: NodeChange): FindingOrList {
+function machine(site: ProxmoxSite, { name: node, vmId, vm, action }: NodeChange): FindingOrList {
   const guest = site.guests.find(({ vmid }) => vmid === vmId);
   if (!guest || action === 'finish') return [];
   // The state has the VM of a node whose first join was interrupted.
-  if (action === 'add' && guest.name !== vmName) return idInUse(node, guest);
+  if (action === 'add' && guest.name !== vm.name) return idInUse(node, guest);
   if (action !== 'add' && !isHostOnline(site, guest.host)) return [];
-  if (looksLikeOurs({ kind: 'node', vmId, name: vmName ?? node }, guest)) return lockFindings(node, guest);
+  if (looksLikeOurs({ kind: 'node', vmId, name: vm.name ?? node }, guest)) return lockFindings(node, guest);
   return blocker('vm-id-reused', {
     node,
     ...aboutVm(vmId),
@@ -120,19 +126,22 @@ function waitForBackup({ vmid, host }: Pick<SiteGuest, 'vmid' | 'host'>): WayOut
 }
 
 function newMachine(site: ProxmoxSite, change: NodeChange, prepare: PreparedTemplate[]): Finding[] {
+  const wanted = wantedVmOf(change);
+  if (!wanted) return [];
   // Proxmox does not report what a host has while it is offline, and that is a blocker already.
   if (site.hosts.some(({ name, online, isStale }) => name === change.host && (!online || isStale))) return [];
-  return [template(site, change, prepare), hostProblems(site, change), otherId(site, change)].flat();
+  return [template(site, change, prepare), hostProblems(site, { ...change, ...wanted }), otherId(site, change)].flat();
 }
 
-function otherId({ guests }: ProxmoxSite, { name: node, nextVmId }: NodeChange): FindingOrList {
-  const guest = guests.find(({ vmid }) => vmid === nextVmId);
-  return guest ? idInUse(node, guest) : [];
+function otherId({ guests }: ProxmoxSite, change: NodeChange): FindingOrList {
+  const guest = guests.find(({ vmid }) => vmid === nextVmIdOf(change) && vmid !== change.vmId);
+  return guest ? idInUse(change.name, guest) : [];
 }
 
 /** No VM can be created while a stranger has its id, so this also blocks a node that is out of service. */
 export function takenIdFindings(site: ProxmoxSite, changes: NodeChange[]): Finding[] {
-  return changes.flatMap(({ name: node, vmId, nextVmId = vmId }) => {
+  return changes.flatMap((change) => {
+    const [node, nextVmId] = [change.name, nextVmIdOf(change)];
     const guest = strangerAt(site, nextVmId);
     if (!guest) return [];
     return blocker('vm-id-in-use', {
@@ -144,7 +153,7 @@ export function takenIdFindings(site: ProxmoxSite, changes: NodeChange[]): Findi
   });
 }
 
-type NewVm = VmDevices & { hardware: Omit<NodeChange['hardware'], 'memory'> };
+type NewVm = VmDevices & { hardware: Omit<WantedVm['hardware'], 'memory'> };
 
 /** What the new VM needs and its host does not have. */
 export function hostProblems(site: ProxmoxSite, vm: NewVm): Finding[] {
@@ -159,7 +168,7 @@ export function hostProblems(site: ProxmoxSite, vm: NewVm): Finding[] {
 }
 
 function template({ guests }: ProxmoxSite, change: NodeChange, prepare: PreparedTemplate[]): FindingOrList {
-  const wanted = change.template;
+  const wanted = wantedVmOf(change)?.template;
   if (!wanted || prepare.some(({ vmId }) => vmId === wanted.vmId)) return [];
   const guest = guests.find(({ vmid }) => vmid === wanted.vmId);
   const isOurs = guest && looksLikeOurs({ kind: 'template', ...wanted }, guest);

@@ -4,7 +4,7 @@ import type { StorageSystem, VolumeCopies } from '../../../storage/backend.js';
 import { apartFrom, type NodeHost, type NodeHosts, nodesWithCopies } from '../../../storage/hosts.js';
 import { leavesService } from '../../../runtime/contract/nodeChange.js';
 import { departureIn, copiesStay } from './nodeStorage.js';
-import type { NodeChange } from '../../request.js';
+import { type NodeChange, wantedDisksOf } from '../../request.js';
 import type { ClusterSnapshot } from '../../snapshot.js';
 import { GIB } from '../../../runtime/sizes.js';
 
@@ -65,8 +65,9 @@ export class CopyForecast {
     }
   }
 
-  private add({ name, role, hardware }: NodeChange): void {
-    const [, dataDisk] = hardware.disks;
+  private add(change: NodeChange): void {
+    const { name, role } = change;
+    const [, dataDisk] = wantedDisksOf(change);
     if (!dataDisk && (this.system.evacuation || role !== 'worker')) return;
     this.added.push(name);
     if (dataDisk) this.free.set(name, dataDisk.size * GIB);

@@ -7,8 +7,8 @@ import { refusalsAbout, Refusal } from '../../../runtime/findings/refusal.js';
 import { aboutNode } from '../../../runtime/findings/subject.js';
 import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
 import { capitalized, ended } from '../../../runtime/words.js';
-import { deletesVm } from '../../../runtime/contract/nodeChange.js';
-import type { NodeChange } from '../../request.js';
+import { deletesVm, isVmGone } from '../../../runtime/contract/nodeChange.js';
+import { type NodeChange, wantedVmOf } from '../../request.js';
 import { planKeepsDisk } from './plannedFate.js';
 
 const refusal = refusalsAbout('storage');
@@ -18,8 +18,8 @@ const { blocker } = findingsAbout('storage');
 /** Data disks that would not outlive their VM. The first step of each node asks again. */
 export async function dataDiskFindings(api: Api, cluster: string, changes: NodeChange[]): Promise<Finding[]> {
   const found = changes.map(async (change): Promise<Finding[]> => {
-    const { name: node, vmId, dataSlots } = change;
-    const user = { cluster, node, vmId, host: await hostOf(api, change), slots: dataSlots };
+    const { name: node, vmId } = change;
+    const user = { cluster, node, vmId, host: await hostOf(api, change), slots: wantedVmOf(change)?.dataSlots };
     const problem = await findProblem(api, user, change).catch((error: unknown) => unreadDisk(api, user, error));
     if (!problem) return [];
     const { message, advice = '', findings } = problem;
@@ -32,16 +32,16 @@ export async function dataDiskFindings(api: Api, cluster: string, changes: NodeC
 }
 
 /** The host of the node's VM. In the middle of a removal, only Proxmox still knows it. */
-async function hostOf(api: Api, { vmId, vmHost, host }: NodeChange): Promise<string> {
+async function hostOf(api: Api, { vmId, vm, host }: NodeChange): Promise<string> {
   const listed = async (): Promise<string | undefined> =>
     (await machines(api).catch(ignoreProxmoxError))?.find(({ vmid }) => vmid === vmId)?.node;
-  return vmHost ?? host ?? (await listed()) ?? '';
+  return vm.host ?? host ?? (await listed()) ?? '';
 }
 
 async function findProblem(api: Api, user: DiskUser, change: NodeChange): Promise<Refusal | undefined> {
   if (!deletesVm(change)) return undefined;
   if (planKeepsDisk(change)) return handOverProblem(api, user);
-  if (!change.dataDisk || change.isVmGone) return undefined;
+  if (!change.dataDisk || isVmGone(change)) return undefined;
   try {
     await checkSaving(api, user);
     return undefined;

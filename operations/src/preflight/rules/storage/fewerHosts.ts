@@ -20,6 +20,7 @@ import { aboutVolumes, quorumsOf, votingNodes } from './hostLoss.js';
 import { keptOn, systemsOf } from './nodeStorage.js';
 import type { NodeChange } from '../../request.js';
 import type { ClusterSnapshot } from '../../snapshot.js';
+import { isVmGone } from '../../../runtime/contract/nodeChange.js';
 
 const { blocker, warning } = findingsAbout('storage');
 
@@ -52,7 +53,7 @@ function volumeFindings(
   const ready = valueOf(snapshot.kubernetes)?.nodes.filter((node) => holds(node, 'Ready')) ?? [];
   const isAlive = (node: string): boolean =>
     ready.some(({ metadata }) => metadata.name === node) &&
-    !changes.some(({ name, isVmGone }) => name === node && isVmGone);
+    !changes.some((change) => change.name === node && isVmGone(change));
   const isSpread = (volume: VolumeCopies): boolean => {
     const alive = { ...volume, copies: volume.copies.filter(({ node }) => isAlive(node)) };
     return spreadOf(alive, hosts.before).domains.length > 1;

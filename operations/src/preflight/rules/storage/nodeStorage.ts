@@ -17,7 +17,7 @@ import { describeCopy, copyName } from '../../../storage/guard.js';
 import { podsByVolume, usesVolume } from '../../../workloads/objects.js';
 import { distinctFindings, findingsAbout, type Finding } from '../../../runtime/findings/finding.js';
 import { namespacedName, type Pod } from '../../../clients/kubernetesObjects.js';
-import { leavesService, effectsOf } from '../../../runtime/contract/nodeChange.js';
+import { leavesService, effectsOf, isVmGone } from '../../../runtime/contract/nodeChange.js';
 import { lossFindings } from './losses.js';
 import { movingPods, type Drain } from '../pods/pods.js';
 import { workloadsDown } from '../pods/podWarnings.js';
@@ -60,7 +60,7 @@ export function storageOfNode(change: NodeChange, snapshot: ClusterSnapshot): No
 
 function fateOf(system: StorageSystem, change: NodeChange, snapshot: ClusterSnapshot): NodeStorage['fate'] {
   if (copiesStay(system, change, snapshot)) return 'stays';
-  if (system.evacuation) return change.isVmGone ? 'rebuilt' : 'moved';
+  if (system.evacuation) return isVmGone(change) ? 'rebuilt' : 'moved';
   if (effectsOf(change).vm === 'kept') return 'stays';
   return system.rebuilds ? 'rebuilt' : 'lost';
 }
@@ -238,7 +238,7 @@ export function movedReplicas(
     if (!system.evacuation) continue;
     for (const change of changes) {
       const sum = (moved[change.name] ??= { count: 0, bytes: 0 });
-      if (change.isVmGone || copiesStay(system, change, snapshot)) continue;
+      if (isVmGone(change) || copiesStay(system, change, snapshot)) continue;
       const { count, bytes } = system.evacuation.replicas(change.name, settings);
       moved[change.name] = { count: sum.count + count, bytes: sum.bytes + bytes };
     }

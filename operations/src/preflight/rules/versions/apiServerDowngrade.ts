@@ -5,14 +5,14 @@ import { forSameNodes, howToAccept } from '../../../runtime/findings/remedy.js';
 import { command, withText } from '../../../runtime/findings/ways.js';
 import { CONTROL_PLANE } from '../../../talosForm/places.js';
 import { isAcceptedMissing } from '../../../workloads/accepted.js';
-import { effectsOf } from '../../../runtime/contract/nodeChange.js';
-import type { NodeChange, PreflightRequest } from '../../request.js';
+import { effectsOf, keepsRelease, type Method } from '../../../runtime/contract/nodeChange.js';
+import { type NodeChange, type PreflightRequest, keepsConfiguration } from '../../request.js';
 import type { KubernetesState } from '../../snapshot.js';
 import { Fleet, parse, type Versioned } from './fleet.js';
 
 const { blocker, warning } = findingsAbout('version');
 
-type Change = Versioned & Pick<NodeChange, 'action' | 'metal' | 'keepsRelease' | 'keepsConfiguration'>;
+type Change = Versioned & Method & Pick<NodeChange, 'metal' | 'edits'>;
 
 /** What decides whether the API servers may go back. */
 export interface DowngradeRequest extends Pick<PreflightRequest, 'command' | 'lastUpgraded'> {
@@ -71,10 +71,10 @@ function withRisk(way: WayOut, { part, metal }: Change, subject: string): WayOut
 
 /** Even new settings name the images of the node's release, unless a later change gives it that release. */
 function replacesApiServer(change: Change): boolean {
-  const { role, part, keepsRelease, keepsConfiguration } = change;
+  const { role, part } = change;
   if (role !== 'controlplane') return false;
   return part === undefined
-    ? !(effectsOf(change).vm === 'kept' && (keepsRelease ?? keepsConfiguration))
+    ? !(effectsOf(change).vm === 'kept' && (keepsRelease(change) || keepsConfiguration(change)))
     : part === 'control plane';
 }
 

@@ -2,8 +2,10 @@ import type { Node, Pod } from '../../../clients/kubernetesObjects.js';
 import { nodeState } from '../../../node/status.js';
 import { isStatic } from '../../../workloads/objects.js';
 import type { NodeChange } from '../../request.js';
+import type { KubernetesPart } from '../../../runtime/contract/nodeChange.js';
 
-export type Versioned = Pick<NodeChange, 'name' | 'role' | 'part' | 'from' | 'release'>;
+export type Versioned = Pick<NodeChange, 'name' | 'role' | 'release'> &
+  Partial<Pick<NodeChange, 'from'>> & { part?: KubernetesPart };
 
 export interface Version {
   major: number;

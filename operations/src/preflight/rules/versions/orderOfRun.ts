@@ -1,5 +1,5 @@
 import { valueOf } from '../../../runtime/read.js';
-import { changesSettings } from '../../../runtime/contract/nodeChange.js';
+import { changesSettings, isVmGone } from '../../../runtime/contract/nodeChange.js';
 import type { NodeChange } from '../../request.js';
 import type { ClusterSnapshot } from '../../snapshot.js';
 
@@ -13,8 +13,10 @@ export function inOrderOfRun(
   withOldVm: string[],
   { proxmox }: ClusterSnapshot,
 ): NodeChange[] {
-  const keepsTurn = ({ name, vmId, isVmGone }: NodeChange): boolean =>
-    withOldVm.includes(name) && !isVmGone && valueOf(proxmox)?.guests.some(({ vmid }) => vmid === vmId) === true;
+  const keepsTurn = ({ name, vmId, vm }: NodeChange): boolean =>
+    withOldVm.includes(name) &&
+    !isVmGone({ vm }) &&
+    valueOf(proxmox)?.guests.some(({ vmid }) => vmid === vmId) === true;
   const first = [...new Set(unfinished)].flatMap((node) => {
     const own = changes.filter((change) => change.name === node && !keepsTurn(change));
     return own.slice(0, own.findIndex((change) => !changesSettings(change)) + 1);

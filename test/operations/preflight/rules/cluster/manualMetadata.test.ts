@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import type { NodeChange } from '../../../../../operations/src/preflight/request';
-import { change, cluster, preflight } from '../../../support/preflight';
+import { change, cluster, preflight, type ChangeFields } from '../../../support/preflight';
 import type { World } from '../../../support/world';
 
 const NODE = '/api/v1/nodes/w1';
@@ -8,7 +7,7 @@ const NODE = '/api/v1/nodes/w1';
 describe('the plan for a node with manual labels, taints and annotations', () => {
   let world: World;
   const node = () => world.kubernetes.at(NODE);
-  const warnings = async (more: Partial<NodeChange> = {}) =>
+  const warnings = async (more: ChangeFields = {}) =>
     (await preflight(world, [change(world, 'w1', more)]))
       .filter(({ code }) => code?.startsWith('manual-'))
       .map(({ severity, code, message }) => `${severity} ${code}: ${message}`);
@@ -35,7 +34,7 @@ describe('the plan for a node with manual labels, taints and annotations', () =>
 
   it('names the loss if the Node is gone already', async () => {
     world.kubernetes.remove(NODE);
-    assert.match((await warnings({ action: 'finish', isVmGone: true })).join(), /no longer has its Node/);
+    assert.match((await warnings({ action: 'finish', vm: { loss: 'gone' } })).join(), /no longer has its Node/);
     assert.deepEqual(await warnings({ action: 'add' }), []);
   });
 

@@ -24,7 +24,7 @@ describe('admission in the plan', () => {
     const settings = { ...DEFAULT_SETTINGS, ...probe };
     const state = valueOf((await snapshotOf(world)).kubernetes)!;
     const written = world.kubernetes.writes.length;
-    const request = { changes: [{ ...change(world, 'w1'), ...more }], prepare: [], settings };
+    const request = { changes: [change(world, 'w1', more)], prepare: [], settings };
     const found = await admissionFindings(world.kubernetes, state, request);
     assert.equal(world.kubernetes.writes.length, written);
     return found.flatMap(({ severity, code, object }) => [severity, code, object]);

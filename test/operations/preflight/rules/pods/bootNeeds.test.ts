@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { DEFAULT_SETTINGS } from '../../../../../operations/src/runtime/contract/settings';
 import { KubernetesError } from '../../../../../operations/src/clients/kubernetes';
 import { leave } from '../../../../../operations/src/migrations/storedProviders';
-import type { NodeChange } from '../../../../../operations/src/preflight/request';
 import type { BootNeed, Settings, StepContext } from '../../../../../operations/src/runtime/contract/contract';
 import { deploy, of, STARTING } from '../../../support/controllers';
 import { expectStepError } from '../../../support/expectStepError';
@@ -16,6 +15,7 @@ import {
   preflight,
   RELEASE,
   snapshotOf,
+  type ChangeFields,
 } from '../../../support/preflight';
 import { addressOf, type World } from '../../../support/world';
 
@@ -45,7 +45,7 @@ describe('what a machine needs to boot', () => {
   });
 
   describe('in the plan', () => {
-    const plan = async (one: BootNeed, more: Partial<NodeChange> = {}, acceptMissing: string[] = []) => {
+    const plan = async (one: BootNeed, more: ChangeFields = {}, acceptMissing: string[] = []) => {
       const settings = { ...DEFAULT_SETTINGS, bootNeeds: [one], acceptMissing };
       return (await preflight(world, [change(world, 'w1', more)], { settings }))
         .filter(({ object }) => object === one.setting)

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { assertBlocks, change, cluster, preflight } from '../../../support/preflight';
+import { assertBlocks, change, cluster, preflight, HARDWARE } from '../../../support/preflight';
 import type { World } from '../../../support/world';
 import { newVmFindings } from '../../../../../operations/src/preflight/rules/proxmox/newVms';
 
@@ -15,8 +15,7 @@ describe('preflight of a rollout: Proxmox', () => {
       const { datacenter } = world.proxmox;
       const storages = datacenter.storages.map((storage) => ({ ...storage, kind, free: 50 * 2 ** 30 }));
       world.proxmox.datacenter = { ...datacenter, storages };
-      const { hardware } = change(world, 'w1');
-      const grown = change(world, 'w1', { hardware: { ...hardware, disks: [{ storage: 'ceph', size }] } });
+      const grown = change(world, 'w1', { hardware: { ...HARDWARE, disks: [{ storage: 'ceph', size }] } });
       return (await preflight(world, [grown])).flatMap((one) => [one.severity, one.code, one.expected, one.found]);
     };
     // The old VM has 100 GiB.
@@ -34,7 +33,7 @@ describe('preflight of a rollout: Proxmox', () => {
   });
 
   it('continues with the VM that the state has from an interrupted first join', async () => {
-    const found = await preflight(world, [change(world, 'w1', { action: 'add', vmName: 'w1' })]);
+    const found = await preflight(world, [change(world, 'w1', { action: 'add', vm: { name: 'w1' } })]);
     assert.deepEqual(
       found.filter(({ topic }) => topic === 'proxmox'),
       [],
@@ -92,9 +91,8 @@ describe('preflight of a rollout: Proxmox', () => {
     assert.deepEqual(await found(false, 8011), ['blocker', 'vm-id-refused', 'VM id 8011']);
     assert.deepEqual(await found(true, 1e6), ['blocker', 'vm-id-refused', 'VM id 8011']);
     assert.deepEqual(await found(true, 1e6, { action: 'upgrade' }), []);
-    const { hardware } = change(world, 'w1');
-    const disks = [...hardware.disks, { storage: 'ceph', size: 1 }];
-    assert.deepEqual(await found(false, 1e6, { hardware: { ...hardware, disks } }), [
+    const disks = [...HARDWARE.disks, { storage: 'ceph', size: 1 }];
+    assert.deepEqual(await found(false, 1e6, { hardware: { ...HARDWARE, disks } }), [
       'blocker',
       'vm-id-refused',
       'VM id 1008011',

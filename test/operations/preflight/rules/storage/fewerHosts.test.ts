@@ -68,7 +68,7 @@ describe('copies, counted by host', () => {
   it('may be rebuilt next to each other by a system that does not know the zones', async () => {
     replicated(['w1', 'w2'], { rebuiltOn: ['w1', 'w2', 'w3', 'w4'] });
     assert.match((await worse([change(world, 'w1')])).join(), /could lose data if b died, because Other may put/);
-    assert.deepEqual(await worse([{ ...change(world, 'w1'), action: 'upgrade' }]), []);
+    assert.deepEqual(await worse([change(world, 'w1', { action: 'upgrade' })]), []);
     for (const [node, zone] of Object.entries(HOSTS))
       world.kubernetes.at(`/api/v1/nodes/${node}`).metadata.labels = { [ZONE]: zone };
     assert.deepEqual(await worse([change(world, 'w1')]), []);

@@ -1,8 +1,18 @@
 import assert from 'node:assert/strict';
 import type { NodeChange } from '../../../../../operations/src/preflight/request';
 import { apiServerDowngrades } from '../../../../../operations/src/preflight/rules/versions/apiServerDowngrade';
-import { assertBlocks, blockers, budget, cluster, NODES, preflight, change } from '../../../support/preflight';
+import {
+  assertBlocks,
+  blockers,
+  budget,
+  cluster,
+  NODES,
+  preflight,
+  change,
+  type ChangeFields,
+} from '../../../support/preflight';
 import type { World } from '../../../support/world';
+import type { KubernetesPart } from '../../../../../operations/src/runtime/contract/nodeChange';
 
 describe('preflight: versions', () => {
   let world: World;
@@ -40,8 +50,8 @@ describe('preflight: versions', () => {
     for (const name of ['c1', 'c2']) staticPod(name, 'kube-apiserver', 'v1.36.3');
     world.pod('web-1', 'w1', web);
     budget(world, 'web', { disruptionsAllowed: 0, expectedPods: 1, currentHealthy: 1, desiredHealthy: 1 });
-    const part = (name: string, what: NodeChange['part'], kubernetes = 'v1.37.0') =>
-      change(world, name, { action: 'kubernetes', part: what!, release: { talos: 'v1.13.0', kubernetes } });
+    const part = (name: string, what: KubernetesPart, kubernetes = 'v1.37.0') =>
+      change(world, name, { action: 'kubernetes', part: what, release: { talos: 'v1.13.0', kubernetes } });
     const servers = ['c1', 'c2'].map((name) => part(name, 'control plane'));
     assert.deepEqual(blockers(await preflight(world, [...servers, part('c1', 'kubelet'), part('w1', 'kubelet')])), []);
     const early = [servers[0]!, part('c1', 'kubelet'), servers[1]!];
@@ -57,7 +67,7 @@ describe('preflight: versions', () => {
     for (const name of ['c1', 'c2']) staticPod(name, 'kube-apiserver', 'v1.37.0');
     const older = { action: 'apply', release: { talos: 'v1.13.0', kubernetes: 'v1.36.3' } } as const;
     assertBlocks(await preflight(world, [change(world, 'c1', older)]), 'api-server-downgrade', 'v1.37.0 -> v1.36.3');
-    for (const keeps of [{ keepsRelease: true }, { keepsConfiguration: true }] as const)
+    for (const keeps of [{ keepsRelease: true }, { edits: ['hardware'] }] satisfies ChangeFields[])
       assert.deepEqual(blockers(await preflight(world, [change(world, 'c1', { ...older, ...keeps })])), []);
   });
 

@@ -124,8 +124,7 @@ describe("what protects LINSTOR's data, on three workers", () => {
   });
 
   it('ends with the removal of the third satellite, which the plan says', async () => {
-    const codes = async (more: object) =>
-      (await preflight(world, [{ ...change(world, 'w1'), ...more }])).map(({ code }) => code);
+    const codes = async (more: object) => (await preflight(world, [change(world, 'w1', more)])).map(({ code }) => code);
     assert.ok((await codes({ action: 'remove' })).includes('linstor-quorum-ends'));
     assert.ok(!(await codes({})).includes('linstor-quorum-ends'));
   });

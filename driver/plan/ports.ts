@@ -1,3 +1,4 @@
+import { readArpTable } from '@prox-ops/operations/clients/neighbours';
 import { latestSnapshot } from '@prox-ops/operations/etcd/snapshot';
 import { readFailedReleases } from './failedReleases';
 import { portsOr } from '../stack/ports';
@@ -15,5 +16,6 @@ export const planPorts = portsOr({
   programDigest,
   readTokenAccess,
   factoryList,
+  readArpTable,
 });
 export type PlanPorts = ReturnType<typeof planPorts>;

@@ -154,6 +154,18 @@ export const runEvent = z.discriminatedUnion('type', [
     message: z.string(),
     detail: z.enum(DETAILS).optional().describe('the step log leaves it out, or shows it only if the wait lasts'),
   }),
+  event('node.signs', 'the change of a node has failed: what the systems report now, the most telling first', {
+    node,
+    signs: z.array(
+      z.object({
+        node: node.exactOptional().describe("absent: it is about the cluster's endpoint"),
+        source: z.string().describe('who reports it'),
+        at: z.string().describe('when it last happened, in UTC'),
+        secondsAgo: z.number(),
+        text: z.string(),
+      }),
+    ),
+  }),
   event('node.finished', 'the change of a node has ended', { node, outcome, ms, message, findings }),
   event('notice', 'a problem that does not stop the run, such as a notification that could not be sent', {
     subject: z.string(),

@@ -137,6 +137,18 @@ export interface OutageCause {
   way: WayOut;
 }
 
+/** Something abnormal that Proxmox, Talos or Kubernetes reports. It is for people: decide by `causes`. */
+export interface SystemSign {
+  /** Absent: it is about the cluster's endpoint. */
+  node?: string;
+  /** Who reports it, such as `Proxmox`, `kernel` or `etcd`. */
+  source: string;
+  /** When it last happened, in UTC. For a state that has no time: when it was read. */
+  at: string;
+  secondsAgo: number;
+  text: string;
+}
+
 export interface StatusNode {
   name: string;
   wanted: { talos: string; kubernetes: string };
@@ -158,6 +170,8 @@ export interface Status {
     | { kind: 'not built' | 'destroyed' | 'off' | 'unreachable' | 'host drained' | 'half rolled'; message: string }
     | undefined;
   causes: OutageCause[];
+  /** A few for each broken or unfinished node, the most telling first. */
+  signs: SystemSign[];
   nodes: StatusNode[];
   differences: {
     node: string;
@@ -211,6 +225,8 @@ export interface Health {
   message?: string;
   checks: HealthCheck[];
   causes?: OutageCause[];
+  /** As in `Status`. Absent if all is well. */
+  signs?: SystemSign[];
   /** Why pods were stuck when a wait timed out. */
   reasons?: string[];
   /** No check could run, because the Kubernetes API does not answer. */

@@ -4,15 +4,23 @@ import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { printable } from '../run/format';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import { causeLines, problemLines, warningLines } from './findings';
+import { signLines } from './signs';
+import type { SystemSign } from '../run/results';
 
 const MARKS = { pass: '✓', fail: '✗', skipped: '-' } as const;
 
 /** One line for each check, and one for each further problem. @param how adds the source of each failure. */
 export function checksText(
-  report: HealthReport & { node?: string; causes?: Diagnosed[]; lacksApi?: true; warnings?: Finding[] },
+  report: HealthReport & {
+    node?: string;
+    causes?: Diagnosed[];
+    signs?: SystemSign[];
+    lacksApi?: true;
+    warnings?: Finding[];
+  },
   how = false,
 ): string {
-  const { checks, node, summary, message, reasons = [], causes = [], warnings = [] } = report;
+  const { checks, node, summary, message, reasons = [], causes = [], signs = [], warnings = [] } = report;
   const width = Math.max(0, ...checks.map(({ id }) => id.length)) + 4;
   const lines = (report.lacksApi ? [] : checks).flatMap(({ id, result, how: source }) =>
     [...resultLines(result), ...(how && result.outcome === 'fail' ? [`Source: ${source}`] : [])].map((line, index) =>
@@ -21,7 +29,9 @@ export function checksText(
   );
   const total = message === undefined ? summary : `${node === undefined ? '' : `${node}: `}${message}`;
   const sections = [lines, warningLines(warnings)].flatMap((part) => (part.length > 0 ? [...part, ''] : []));
-  return [...sections, total, ...reasons.map(printable), ...causeLines(causes)].join('\n').trimStart();
+  return [...sections, total, ...reasons.map(printable), ...causeLines(causes), ...signLines(signs)]
+    .join('\n')
+    .trimStart();
 }
 
 function resultLines(result: CheckReport['result']): string[] {

@@ -6,6 +6,7 @@ import type { RunLog } from '../run/runLog';
 import { showActivityInPicture } from './activity';
 import { PACE, Picture } from './picture';
 import { loggedWarnings, onlyOnce, warningLines } from './findings';
+import { signLines } from './signs';
 import { StepLog } from './stepLog';
 import { say } from '../../tools/print';
 import { printable } from '../run/format';
@@ -28,6 +29,7 @@ export function liveView(log: RunLog, out: NodeJS.WriteStream): View {
     if (!isHint) picture.add(event);
     const lines = event.type === 'preflight' ? warningLines(loggedWarnings(event).filter(isNew)) : [];
     if (isHint) lines.push(printable(`${event.subject}: ${event.message}`));
+    if (event.type === 'node.signs') lines.push(...signLines(event.signs));
     if (lines.length === 0) return;
     // They stay above the picture, and above the confirmation prompt.
     screen.clear();

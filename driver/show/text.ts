@@ -3,6 +3,7 @@ import type { LoggedEvent, RunNode } from '../run/events';
 import { type NodeVersions, shownOutcome } from './direction';
 import { byCause, type ShownFinding } from '../run/findingGroups';
 import { findingLines, loggedWarnings, preflightLine } from './findings';
+import { signLines } from './signs';
 import { fluxLine } from './flux';
 import { duration, fromTo } from '../run/format';
 import { ExitCode } from '../run/exit';
@@ -63,6 +64,8 @@ export function eventText(
       return `${event.node}: rolling back to ${event.from === event.to ? 'its previous release' : `Talos ${event.to}`}`;
     case 'progress':
       return event.node === undefined ? event.message : `${event.node}: ${event.message}`;
+    case 'node.signs':
+      return signLines(event.signs).join('\n');
     case 'node.finished':
       return [`${event.node}: ${nodeEndText(event, nodes)}`, event.message].filter(Boolean).join('\n');
     case 'notice':

@@ -145,6 +145,7 @@ interface NodeControls {
     readonly defined: PodSettings | undefined;
     readonly started: PodSettings | undefined;
     readonly serves: boolean;
+    readonly statuses: Record<string, object>;
     stopApiServer(): void;
     remove(): void;
   };

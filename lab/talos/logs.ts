@@ -8,6 +8,7 @@ export class ServiceLogs {
   private readonly logs = new Map<string, string[]>([
     ['controller-runtime', []],
     ['machined', []],
+    ['kernel', []],
   ]);
 
   constructor(private readonly now: () => number) {}

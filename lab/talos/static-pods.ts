@@ -1,6 +1,12 @@
 import type { Boot, PodSettings } from './context.js';
 import { until } from './waiting.js';
 
+const CRASH_LOOP = {
+  restartCount: 3,
+  state: { waiting: { reason: 'CrashLoopBackOff' } },
+  lastState: { terminated: { reason: 'Error', exitCode: 1 } },
+};
+
 /**
  * The static pods of a control plane during one boot. Talos defines them once etcd is healthy, the kubelet finds them some
  * time later, and the API server is ready after that.
@@ -14,6 +20,18 @@ export class StaticPods {
   private run = new AbortController();
 
   constructor(private readonly boot: Boot) {}
+
+  /** What the kubelet says about each, by NAMESPACE/POD. */
+  get statuses(): Record<string, object> {
+    const statusOf = (name: string): object => {
+      const ready = name !== 'kube-apiserver' || !this.crashes;
+      const container = ready ? { restartCount: 0, state: { running: {} } } : CRASH_LOOP;
+      const conditions = [{ type: 'Ready', status: ready ? 'True' : 'False' }];
+      return { phase: 'Running', conditions, containerStatuses: [{ name, ready, ...container }] };
+    };
+    const names = this.started ? ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'] : [];
+    return Object.fromEntries(names.map((name) => [`kube-system/${name}-${this.boot.guest.node}`, statusOf(name)]));
+  }
 
   /** Call when etcd or the configuration may have changed. */
   update(): void {

@@ -115,6 +115,7 @@ export function portsOf({ world, backend, file, events = [], failedReleases = []
     planDigest: () => String(events.filter(({ type }) => type === 'run.started').length),
     programDigest: () => '',
     factoryList: nothing,
+    readArpTable: () => Promise.resolve(new Map()),
     readTokenAccess: () =>
       Promise.resolve({ id: 'prox-ops', granted: backend.isWhole ? EVERYTHING : GRANTED, memberships: new Map() }),
   };

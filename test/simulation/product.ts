@@ -31,6 +31,7 @@ interface Product {
   'build/driver/cli/situation/read': typeof import('../../driver/cli/situation/read');
   'build/driver/rollout/guards/causes': typeof import('../../driver/rollout/guards/causes');
   'build/driver/show/checks': typeof import('../../driver/show/checks');
+  'build/driver/show/signs': typeof import('../../driver/show/signs');
   'build/driver/show/planView': typeof import('../../driver/show/planView');
   'build/config/machines/vmHardware': typeof import('../../config/machines/vmHardware');
   'build/driver/plan/rollPlan': typeof import('../../driver/plan/rollPlan');

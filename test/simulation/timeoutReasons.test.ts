@@ -37,6 +37,7 @@ describe('a timeout', () => {
     const site = await withStuckPod();
     await site.expect(4, site.roll());
     assert.match(lastWords(site), /The pod default\/notes-\d+ reports FailedMount: the device is not found\./);
+    assert.doesNotMatch(site.story, /OfAnEarlierPod/);
   });
 
   it('is reported as before if the cluster refuses to list events', async () => {
@@ -44,7 +45,7 @@ describe('a timeout', () => {
     site.world.onSession = ({ kubernetes }) => {
       const list = kubernetes.list.bind(kubernetes);
       kubernetes.list = (path, query) =>
-        path.endsWith('/default/events') ? Promise.reject(new Error('events is forbidden')) : list(path, query);
+        /(default|v1)\/events$/.test(path) ? Promise.reject(new Error('events is forbidden')) : list(path, query);
     };
     await site.expect(4, site.roll());
     assert.match(lastWords(site), /ContainerCreating/);

@@ -1,5 +1,4 @@
 import { probeOnRequest } from '@prox-ops/operations/checks/network';
-import { failingLogs, type LogEnd } from '@prox-ops/operations/checks/nodeLogs';
 import { ownChecks } from '@prox-ops/operations/checks/own/ownChecks';
 import { awaitRestored } from '@prox-ops/operations/checks/restores';
 import { awaitHealthy, CHECKS, runChecks } from '@prox-ops/operations/checks/runner';
@@ -14,15 +13,16 @@ import type { ReadableStack } from '../../engine/state/directRead';
 import { CommandError, ExitCode } from '../../run/exit';
 import { printable } from '../../run/format';
 import type { Health } from '../../run/results';
-import { secrets } from '../../run/secretFilter';
 import { watchInterrupts } from '../../run/interrupts';
 import { clusterPorts } from '../../engine/access/ports';
 import { readableStack } from '../../engine/project/project';
 import { checksText } from '../../show/checks';
 import { projectFrom, type CommonOptions } from './options';
+import type { LogEnd } from '@prox-ops/operations/diagnosis/signs/machine';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import { type DiagnosedReport, diagnosedReport, withoutApi } from '../../features/verify/diagnosed';
 import { type Comparison, diagnoseCluster } from '../../plan/drift/compare';
+import { readStackSigns } from '../../plan/drift/signs';
 import { causeLines } from '../../show/findings';
 import { checksJson } from '../../show/json';
 import { recordedCustody } from '@prox-ops/operations/dataDisk/custody';
@@ -65,8 +65,10 @@ export interface HealthOptions {
   node?: string | undefined;
 }
 
+const LAST_LINES = 10;
+
 /** `node` and `logs` are only in the report of one node. */
-type Report = DiagnosedReport & { node?: string; logs?: LogEnd[] };
+type Report = DiagnosedReport & Pick<Health, 'signs'> & { node?: string; logs?: LogEnd[] };
 
 export async function readHealth(stack: ReadableStack, options: HealthOptions = {}): Promise<Report> {
   const { node, wait = false, probe = false, signal = new AbortController().signal } = options;
@@ -77,7 +79,7 @@ export async function readHealth(stack: ReadableStack, options: HealthOptions = 
   if (node !== undefined && !planned)
     throw new CommandError(`The stack file has no node ${node}. It has ${nodes.map(({ name }) => name).join(', ')}.`);
   const access = await view.access();
-  const { deps, clock } = clusterPorts(stack);
+  const { clock } = clusterPorts(stack);
   const cluster = await view.cluster();
   const { session } = cluster;
   const joined = (await view.state()).joinedNodes().filter(({ name }) => name in config.nodes);
@@ -109,17 +111,24 @@ export async function readHealth(stack: ReadableStack, options: HealthOptions = 
   const checked = wait
     ? await awaitIt(context, waiting)
     : (withoutApi(checks, before) ?? (await runChecks(context, checks, {}, cluster)));
-  const { causes } = wait && (before.causes.length > 0 || !checked.ok) ? await diagnosed(new StackView(stack)) : before;
+  const last = wait && (before.causes.length > 0 || !checked.ok) ? new StackView(stack) : view;
+  const { causes, facts } = last === view ? before : await diagnosed(last);
   const report = diagnosedReport(checked, causes);
-  if (!planned) return report;
-  const hasLogs = !causes.some(
-    ({ cause }) => cause.node === node && cause.isDown && ['host', 'power'].includes(cause.layer),
-  );
-  // Its requests to Kubernetes are not repeated while that is down.
-  const reader = report.lacksApi ? await deps.connect({ ...access, down: true }, clock) : session;
-  const logs =
-    report.ok || !hasLogs ? [] : await failingLogs({ ...context, session: reader }, planned.name, planned.address);
-  return { ...report, summary: `${planned.name}: ${report.summary}`, node: planned.name, logs: secrets.clean(logs) };
+  const failing = report.ok ? [] : planned ? [planned.name] : failingNodes(report);
+  const found =
+    report.ok && causes.length === 0
+      ? undefined
+      : await readStackSigns(last, { causes, facts, nodes: failing, only: node });
+  const withSigns = found?.signs.length ? { ...report, signs: found.signs } : report;
+  if (!planned) return withSigns;
+  const logs = (found?.logs.get(planned.name) ?? []).map((end) => ({ ...end, lines: end.lines.slice(-LAST_LINES) }));
+  return { ...withSigns, summary: `${planned.name}: ${report.summary}`, node: planned.name, logs };
+}
+
+function failingNodes({ checks }: DiagnosedReport): string[] {
+  return checks
+    .flatMap(({ result }) => (result.outcome === 'fail' && result.problems) || [])
+    .flatMap(({ node }) => node ?? []);
 }
 
 /** The advice to read the logs of a node would lead back here, so what follows it comes first. */

@@ -10,7 +10,7 @@ import { type NodePlan, planCluster } from '../../../config/plan';
 import { say } from '../../../tools/print';
 import { lastBackup, lastBackupText } from '../../features/backup/lastBackup';
 import { ExitCode } from '../../run/exit';
-import type { Status } from '../../run/results';
+import type { Status, SystemSign } from '../../run/results';
 import type { ReadableStack } from '../../engine/state/directRead';
 import { readableStack } from '../../engine/project/project';
 import { isWithoutVm, stackStatus, type StackStatus } from '../../plan/stackStatus';
@@ -26,16 +26,18 @@ import { hinderedNodes } from '../../plan/drift/inTheWay';
 import { causeLines, warningLines } from '../../show/findings';
 import { leaseJson } from '../../show/json';
 import { StackView } from '../../engine/view';
+import { readStackSigns } from '../../plan/drift/signs';
+import { signLines } from '../../show/signs';
 import { keptLines } from '../../plan/heldNodes';
 
 /** The fields of the JSON that do not come from the comparison. */
-type OfCommand = 'backup' | 'pause' | 'situation' | 'causes' | 'waiting';
+type OfCommand = 'backup' | 'pause' | 'situation' | 'causes' | 'signs' | 'waiting';
 
 /** `prox-ops status`: shows the situation of the cluster, and how each node differs from the stack file. */
 export async function statusCommand(options: CommonOptions & ExitCodeFlag): Promise<ExitCode> {
   const project = projectFrom(options);
   const stack = readableStack(project);
-  const { situation, status } = await readStackStatus(stack);
+  const { situation, status, signs } = await readStackStatus(stack);
   const [backup, pause] = [await lastBackup(project).read(), await readPause(project)];
   const shown = situation && { kind: situation.kind, message: situationText(situation) };
   const causes = status?.causes ?? situation?.causes ?? [];
@@ -50,13 +52,16 @@ export async function statusCommand(options: CommonOptions & ExitCodeFlag): Prom
       pause,
       situation: shown,
       causes: causes.map(publishedCause),
+      signs,
       waiting,
     } satisfies Pick<Status, OfCommand>;
     process.stdout.write(`${JSON.stringify(json, null, 2)}\n`);
   } else {
     // Without a cluster that answers, the advice to save a backup could not be followed.
     const notes = [...(pause ? [pauseText(pause)] : []), ...(status || backup ? [lastBackupText(backup)] : [])];
-    const lines = status ? [statusText(status, situation, waiting), ...notes] : [...notes, shown?.message];
+    const lines = status
+      ? [statusText(status, situation, waiting, signs), ...notes]
+      : [...notes, shown?.message, ...signLines(signs)];
     say(lines.join('\n'));
   }
   if (!status) return ExitCode.error;
@@ -66,10 +71,14 @@ export async function statusCommand(options: CommonOptions & ExitCodeFlag): Prom
 /** `status` is undefined while the Kubernetes API does not answer. */
 export async function readStackStatus(
   stack: ReadableStack,
-): Promise<{ situation: SituationFinding | undefined; status: StackStatus | undefined }> {
+): Promise<{ situation: SituationFinding | undefined; status: StackStatus | undefined; signs: SystemSign[] }> {
   const view = new StackView(stack);
   const situation = await readSituation(view);
-  return { situation, status: situation && !situation.answers ? undefined : await stackStatus(view) };
+  if (situation?.kind === 'not built' || situation?.kind === 'destroyed')
+    return { situation, status: undefined, signs: [] };
+  const status = situation && !situation.answers ? undefined : await stackStatus(view);
+  const { causes, facts } = status ?? situation ?? {};
+  return { situation, status, signs: (await readStackSigns(view, { causes, facts })).signs };
 }
 
 /** @param status undefined if the cluster cannot be asked. The nodes are then those of the stack file. */
@@ -108,7 +117,12 @@ function currentNode({ name }: NodePlan, state: ClusterState): ClusterState['nod
 }
 
 /** @param waiting why the edits have not been applied. */
-export function statusText(status: StackStatus, situation: SituationFinding | undefined, waiting?: string): string {
+export function statusText(
+  status: StackStatus,
+  situation: SituationFinding | undefined,
+  waiting?: string,
+  signs: SystemSign[] = [],
+): string {
   const { nodes, state, causes } = status;
   const rows = nodes.map((node) => {
     const current = currentNode(node, state);
@@ -126,6 +140,7 @@ export function statusText(status: StackStatus, situation: SituationFinding | un
   return [
     table,
     ...causeLines(causes),
+    ...signLines(signs),
     ...staleLines(status, situation),
     ...(waiting === undefined ? [] : [waiting]),
     ...(isIdle ? warningLines(status.failedReleases) : []),

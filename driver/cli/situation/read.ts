@@ -14,6 +14,7 @@ import { SECRETS_TYPE } from '../../engine/state/stateEntries';
 import { RecordFile } from '../../features/rebuild/record';
 import { namesInProgress } from '../../rollout/common/namesInProgress';
 import { type Diagnosed, firstCause } from '@prox-ops/operations/diagnosis/cause';
+import type { DiagnosisFacts } from '@prox-ops/operations/diagnosis/facts';
 import { restoredText } from '@prox-ops/operations/diagnosis/quorum';
 import { causesOfUnfinished } from '../../plan/drift/compareNow';
 import { causeLines } from '../../show/findings';
@@ -27,6 +28,8 @@ export type SituationFinding = FindingWith<'found'> & {
   kind: SituationKind;
   /** Why the cluster is unreachable, or why a run has not finished. Then they have the ways out. */
   causes?: Diagnosed[];
+  /** What the diagnosis of an unreachable cluster has read. */
+  facts?: DiagnosisFacts;
   /** The Kubernetes API answers, so the nodes and the lease can be read. */
   answers?: true;
 };
@@ -152,7 +155,7 @@ async function withoutApi(
   if (!explains && !mayBeOff) return situation('unreachable', cause);
   const { causes, facts } = await diagnoseCluster(view, 'causes', { kubernetes: trouble, proxmox });
   const isOff = controlPlanes.every(({ name }) => firstCause(causes, name)?.cause.kind === 'vm stopped');
-  if (!isOff) return { ...situation('unreachable', cause), causes };
+  if (!isOff) return { ...situation('unreachable', cause), causes, facts };
   const off = situation('off', `${subject} is off`, command('start it', 'start'));
   return { ...off, message: `${off.message} ${restoredText(facts)}`.trim() };
 }

@@ -65,7 +65,7 @@ export async function readClusterFacts(
 }
 
 /** @param isBetweenVms the etcd of the only control plane is saved for its next VM, so `roll` can finish that node. */
-function membersOf(config: StackConfig, state: StackState, isBetweenVms: boolean): Member[] {
+export function membersOf(config: StackConfig, state: StackState, isBetweenVms: boolean): Member[] {
   const [planned, joined] = [planCluster(config).nodes, state.joinedNodes()];
   const halfReplaced = state.halfReplacedNodes();
   const { dhcp, configureNics = true } = config.cluster;

@@ -5,7 +5,7 @@ import type { RunOutcome } from '../../run/outcomes';
 import type { RunLog } from '../../run/runLog';
 import { CommandError, ExitCode } from '../../run/exit';
 import { isLeaseHeldByAnotherRun } from '../common/lease';
-import { keepEvidence } from './evidence';
+import { showSigns } from './failedNode';
 import { PhaseTracker, stepReport } from './phaseTracker';
 import { isParallel, type Run, type Session } from '../common/run';
 import { clusterPorts } from '../../engine/access/ports';
@@ -57,7 +57,7 @@ export function procedureRun(
     ...nodeLog(log, nodes, success, position),
     signal,
     report: (message, node) => log.progress(message, node),
-    keepEvidence: (node) => keepEvidence(session, node),
+    showSigns: (node) => showSigns(session, node),
     isLocked: async (error) =>
       (error instanceof CommandError && error.exitCode === ExitCode.held) || (await isLeaseHeldByAnotherRun(session)),
   };

@@ -15,12 +15,13 @@ export const taskRoutes: Route[] = [
         .filter(({ id }) => [undefined, id].includes(params.optional('vmid')))
         .filter(({ type }) => [undefined, type].includes(params.optional('typefilter')))
         .slice(0, params.number('limit') ?? 50)
-        .map(({ upid, node, type, id, starttime, exitstatus }) => ({
+        .map(({ upid, node, type, id, starttime, endtime, exitstatus }) => ({
           upid,
           node,
           type,
           id,
           starttime,
+          endtime,
           status: exitstatus,
         })),
   },

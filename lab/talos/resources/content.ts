@@ -31,6 +31,7 @@ export interface Facts {
   nameservers: string[];
   /** Specs by id. */
   staticPods: Record<string, object>;
+  staticPodStatuses: Record<string, object>;
   manifests: Record<string, object>;
   kernelParams: Record<string, object>;
   talosVersion: string;
@@ -72,6 +73,7 @@ export function resourcesOf(facts: Facts): [ResourceType, Contents][] {
     [TYPES.hostname, new Map([['hostname', hostname(facts.hostname)]])],
     [TYPES.nodename, facts.nodename === undefined ? new Map() : new Map([['nodename', nodename(facts.nodename)]])],
     [TYPES.staticPod, plain(facts.staticPods)],
+    [TYPES.staticPodStatus, plain(facts.staticPodStatuses)],
     [TYPES.manifest, plain(facts.manifests)],
     [TYPES.address, addresses(facts)],
     [TYPES.addressSpec, plain(facts.fixed)],

@@ -25,6 +25,7 @@ export function resourceFacts(boot: Boot, status: MachineStatus): Facts {
     vip: vip.map((address) => `${address}/${address.includes(':') ? 128 : 32}`),
     ...networkInUse(boot),
     staticPods: defined ? staticPodsOf(defined.revision) : {},
+    staticPodStatuses: boot.node.staticPods.statuses,
     manifests: configuration?.role === 'controlplane' ? talosManifests(configuration.clusterPki) : {},
     talosVersion: system.version,
     schematic: system.schematic,

@@ -127,6 +127,13 @@ export const TYPES = {
     'resources.NodenameSpec',
   ),
   staticPod: type('StaticPods.kubernetes.talos.dev', 'k8s', 'StaticPod', [], []),
+  staticPodStatus: type(
+    'StaticPodStatuses.kubernetes.talos.dev',
+    'k8s',
+    'StaticPodStatus',
+    ['podstatus'],
+    [['Ready', '{.conditions[?(@.type=="Ready")].status}']],
+  ),
   manifest: type('Manifests.kubernetes.talos.dev', 'controlplane', 'Manifest', [], []),
   address: type(
     'AddressStatuses.net.talos.dev',

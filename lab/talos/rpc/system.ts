@@ -9,6 +9,8 @@ import { notFound, unimplemented, unknown } from './status.js';
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
 const NO_KUBELET = 'Get "http://127.0.0.1:10248/healthz": dial tcp 127.0.0.1:10248: connect: connection refused';
+/** The lab's machines run no programs, so they never lack memory. */
+const MEMORY = 'MemTotal:        3994328 kB\nMemFree:         1800000 kB\nMemAvailable:    2900000 kB\n';
 const M = '/machine.MachineService';
 
 /** System information, services, events and files. */
@@ -110,7 +112,8 @@ interface LogsRequest {
 
 async function logs({ boot }: Guest, { id, follow, tail_lines: tail }: LogsRequest, send: Send): Promise<void> {
   if (follow) throw unimplemented('the lab cannot follow a log');
-  const lines = boot!.logs.lines(id);
+  // The lab's etcd logs nothing.
+  const lines = boot!.logs.lines(id) ?? (id === 'etcd' && boot!.etcd ? [] : undefined);
   if (!lines) throw unknown(`log "${id}" was not registered`);
   for (const line of lines.slice(tail < 0 ? 0 : Math.max(0, lines.length - tail)))
     await send({ bytes: Buffer.from(`${line}\n`) });
@@ -127,6 +130,7 @@ async function diskUsage({ boot }: Guest, { paths }: { paths: string[] }, send: 
 
 async function read(guest: Guest, { path }: { path: string }, send: Send): Promise<void> {
   if (path === '/proc/net/arp') return send({ bytes: Buffer.from(guest.boot!.network.arpTable) });
+  if (path === '/proc/meminfo') return send({ bytes: Buffer.from(MEMORY) });
   if (path === '/proc/cmdline') return send({ bytes: Buffer.from(`${commandLine(guest.boot!).join(' ')}\n`) });
   if (path !== BOOT_ID) throw notFound(`stat ${path}: no such file or directory`);
   await send({ bytes: Buffer.from(`${guest.boot!.id}\n`) });

@@ -18,7 +18,7 @@ export type SignOfUse = { kind: 'accepts'; port: number } | { kind: 'refuses' } 
 export async function signOfUse(
   address: string,
   connect: typeof tryConnection = tryConnection,
-  readArp: typeof neighbours = neighbours,
+  readArp: typeof readArpTable = readArpTable,
 ): Promise<SignOfUse | undefined> {
   const [unused, ...answers] = await Promise.all([UNUSED_PORT, ...PORTS].map((port) => connect(address, port)));
   if (unused === 'accepted') return undefined;
@@ -31,8 +31,8 @@ export async function signOfUse(
 
 let reading: Promise<ArpTable> | undefined;
 
-/** Calls at the same time share one reading. */
-function neighbours(): Promise<ArpTable> {
+/** That of this machine. Calls at the same time share one reading. */
+export function readArpTable(): Promise<ArpTable> {
   reading ??= readTable()
     .catch(() => '')
     .then(parseArp)
@@ -46,7 +46,7 @@ async function readTable(): Promise<string> {
 }
 
 /** The MAC of each address that was asked for, in lower case. Undefined: it has not answered. */
-type ArpTable = Map<string, string | undefined>;
+export type ArpTable = Map<string, string | undefined>;
 
 /** @param table of Linux or macOS. Without an answer, a row has the flags 0x0 or no MAC address. */
 export function parseArp(table: string): ArpTable {

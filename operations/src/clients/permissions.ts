@@ -151,7 +151,7 @@ const TABLE = [
   // Health of the network: a probe on the replaced node, leftovers of killed runs, and why a probe has no pod.
   ['lease', '/apis/batch/v1', 'jobs', 'create list delete'],
   ['lease', '/api/v1', 'events', 'list watch'],
-  // Why a pod is stuck when a wait has timed out.
+  // Why a pod is stuck when a wait has timed out; the warnings about a broken node.
   ['everywhere', '/api/v1', 'events', 'list'],
   // Directories of jobs without pods, which would be lost with a node.
   ['everywhere', '/apis/batch/v1', 'cronjobs', 'list'],

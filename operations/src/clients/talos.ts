@@ -11,6 +11,7 @@ import { secretFile } from './secretFile.js';
 import { withSecretPipe } from './secretPipes.js';
 import { forTalosctl } from '../talosForm/documents.js';
 import * as output from './talosOutput.js';
+import { parseServices, type TalosService } from './talosServices.js';
 import { volumeSettings } from './talosVolumeSettings.js';
 import { endWithUs } from '../runtime/processes/endWithUs.js';
 
@@ -64,7 +65,8 @@ const MUST_FINISH = /^(upgrade|etcd leave) /;
 type ReadCommand =
   | ['get' | 'kubeconfig' | 'logs' | 'read' | 'time' | 'usage' | 'version', ...string[]]
   | ['etcd', 'members' | 'snapshot' | 'status', ...string[]]
-  | ['service', string];
+  | ['service', string]
+  | ['service'];
 
 type Waiting = [deadline: number, signal?: AbortSignal, onOutput?: () => void];
 
@@ -370,6 +372,10 @@ export class TalosCli {
   async serviceState(address: string, service: string): Promise<string> {
     const text = await this.read(address, ['service', service], QUICK);
     return answered(output.parseService(text), address, `service ${service}`);
+  }
+
+  async services(address: string): Promise<TalosService[]> {
+    return parseServices(await this.read(address, ['service'], QUICK));
   }
 
   async linkAddresses(address: string): Promise<output.LinkAddress[]> {

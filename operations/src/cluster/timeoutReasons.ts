@@ -39,7 +39,8 @@ export async function podWarningEvents(kubernetes: Kubernetes, pods: readonly Po
   return (await Promise.all(quotes)).flat();
 }
 
-function lastSeen({ series, lastTimestamp, eventTime }: Event): number {
+/** Milliseconds since the epoch. */
+export function lastSeen({ series, lastTimestamp, eventTime }: Event): number {
   return Date.parse(series?.lastObservedTime ?? lastTimestamp ?? eventTime ?? '') || 0;
 }
 

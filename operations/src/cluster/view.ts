@@ -77,13 +77,18 @@ export class ClusterView {
    */
   async apiTrouble(controlPlanes = this.controlPlanes): Promise<UnreadFact | undefined> {
     const { apiServers } = this.session;
-    const trouble = await this.once(whyNotReady, apiServers);
+    const trouble = await this.endpointTrouble();
     if (trouble === undefined) return undefined;
     const [isRefused, ...each] = await Promise.all([
       apiServers.refuses?.(),
       ...controlPlanes.map((address) => this.once(whyNotReady, apiServers, address)),
     ]);
     return each.includes(undefined) ? undefined : { trouble, ...(isRefused === true && { status: 401 }) };
+  }
+
+  /** Why the cluster's endpoint, which is usually the VIP, is not ready. */
+  endpointTrouble(): Promise<string | undefined> {
+    return this.once(whyNotReady, this.session.apiServers);
   }
 
   etcd(): Promise<EtcdView> {

@@ -55,8 +55,11 @@ export interface Run {
   started?: (node: string) => void;
   ended: (node: string, ending: Ending, message: string | undefined, error: unknown) => void;
   report: (message: string, node: string) => void;
-  /** Called before a failed machine is rolled back or gets its previous settings. It must not throw. */
-  keepEvidence?: (node: string) => Promise<void>;
+  /**
+   * Shows what the systems report about a failed node, before its recovery changes that. It must not throw.
+   * @returns a function that saves its logs.
+   */
+  showSigns?: (node: string) => Promise<() => void>;
   /** Whether another run is the reason for a refusal. */
   isLocked?: (error: unknown) => Promise<boolean>;
 }
@@ -168,11 +171,12 @@ async function decide(node: Attempt, { signal }: Run): Promise<Decided> {
 async function restore(node: Decided, run: Run): Promise<Ending> {
   const { method, cause, progress } = node;
   const hasFailed = cause === 'failure' || cause === 'failed join';
-  const losesLogs = hasFailed && progress?.machine === 'changed' && method.keepsLogs !== true;
-  if (losesLogs) await run.keepEvidence?.(method.name);
+  const saveLogs = hasFailed && progress?.machine === 'changed' ? await run.showSigns?.(method.name) : undefined;
+  if (method.keepsLogs !== true) saveLogs?.();
   run.report('returning the node to service', method.name);
   const restoring = await attempt(method, () => method.restore());
   if (!restoring.cause) return end(node, 'restored', run);
+  if (!saveLogs) await run.showSigns?.(method.name);
   // The steps do not know that the node has kept its release.
   const trouble = stoppedStep(restoring.error)?.with({ next: 'resume', or: undefined }) ?? restoring.error;
   return end(node, 'unfinished', run, `The node could not be returned to service. ${messageOf(trouble)}`);
@@ -194,6 +198,7 @@ async function rollBackOrHold(node: Decided, othersOut: boolean, run: Run): Prom
     run.report(notRolledBack(why), name);
     return 'unfinished';
   };
+  const saveLogs = await run.showSigns?.(name);
   if (!planRollback) return end({ method, error: withoutRollbackAdvice(error) }, 'unfinished', run, reason);
   if (action === 'hold') return end(node, 'unfinished', run, reason);
 
@@ -204,7 +209,7 @@ async function rollBackOrHold(node: Decided, othersOut: boolean, run: Run): Prom
   const why = whyNoRollback(name, rollback, othersOut);
   if (why !== undefined) return hold(why);
   try {
-    await run.keepEvidence?.(name);
+    saveLogs?.();
     const ending = await rollback.run(reasonOf(error));
     if (ending === 'refused' || ending === 'locked') return hold('The rollback could not start.');
     return ending === 'changed' ? 'rolled back' : ending;

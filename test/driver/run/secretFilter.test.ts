@@ -118,6 +118,7 @@ function outputs(directory: string, id: string, filter: SecretFilter, message: s
     { type: 'run.reconciled', what: message },
     { type: 'node.started', node, index: 0, of: 1, to: 'v1.12.4' },
     { type: 'progress', node, message },
+    { type: 'node.signs', node, signs: [{ node, source: 'kernel', at: '', secondsAgo: 0, text: message }] },
     { type: 'rollback.started', node, from: 'a', to: 'b', why: message },
     { type: 'node.finished', node, outcome: 'unfinished', ms: 1, message },
     { type: 'notice', subject: 'discord', message },

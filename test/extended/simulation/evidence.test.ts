@@ -22,11 +22,11 @@ describe('the logs of a node that is rolled back', () => {
     const lines = [CAUSE, SYMPTOM, CAUSE, SYMPTOM, CAUSE, SYMPTOM, ONCE];
     answerLogs(site, async (source, address) => (source === 'controller-runtime' && isNew(address) ? lines : []));
     await site.expect(3, site.roll());
-    assert.match(site.story, /the last error in the log of controller-runtime is: .*cannot deep copy int/);
+    assert.match(site.story, /Talos controller, now: k8s.RenderConfigsStaticPodController: .*cannot deep copy int/);
     assert.match(site.story, /The API server and the static pods of c1 were not ready/);
     assert.doesNotMatch(site.story, /could not join etcd/);
     assert.ok(site.attached.get('c1')?.includes(`${CAUSE}\n${SYMPTOM}\n`));
-    assert.ok(!site.attached.get('c1')?.includes(ONCE));
+    assert.doesNotMatch(site.story, /network is unreachable/);
   });
 
   for (const method of ['upgrade', 'staged'] as const)
@@ -36,7 +36,7 @@ describe('the logs of a node that is rolled back', () => {
       const error = 'E0104 run.go:72] "command failed" err="bad flag" abcdef.0123456789abcdef';
       answerLogs(site, async (source) => (source === 'kubelet' ? [...key, error, 'I0104 exiting'] : []));
       await site.expect(3, method === 'upgrade' ? site.roll() : site.change());
-      assert.match(site.story, /the last error in the log of kubelet is: .*bad flag/);
+      assert.match(site.story, /kubelet, now: .*bad flag/);
       assert.match(site.attached.get('w1') ?? '', /bad flag.*\nI0104 exiting/);
       assert.doesNotMatch(site.story + site.attached.get('w1'), /MHcCAQEE|0123456789abcdef/);
     });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
-import { failingLogs } from '../../../operations/src/checks/nodeLogs';
 import { runChecks } from '../../../operations/src/checks/runner';
+import { ClusterView } from '../../../operations/src/cluster/view';
+import { readSigns } from '../../../operations/src/diagnosis/signs/readSigns';
 import { LivedIn } from '../storage/livedIn';
 import { NO_NODE } from '../support/controllers';
 import { addressOf, type World } from '../support/world';
@@ -15,7 +16,15 @@ describe('the health of one node', () => {
     const report = await world.clock.run(runChecks({ ...(await cluster.context()), only }));
     return report.ok ? 'ok' : report.summary;
   };
-  const logs = async (name: string) => failingLogs(await cluster.context(), name, addressOf(name));
+  const logs = async (name: string) => {
+    const { session, access, clock } = await cluster.context();
+    const members = [
+      { name, role: name.startsWith('c') ? 'controlplane' : 'worker', address: addressOf(name) } as const,
+    ];
+    const view = new ClusterView(session, access.controlPlanes);
+    const request = { view, clock, members, unwell: [name], leaseNamespace: 'kube-system', redact: String };
+    return (await readSigns(request)).logs.get(name)!;
+  };
   const crashing = {
     conditions: [],
     containerStatuses: [
@@ -50,21 +59,21 @@ describe('the health of one node', () => {
     assert.deepEqual(await logs('w1'), [{ source: 'default/shop:app', lines: [], command }]);
   });
 
-  it("shows the last ten lines of a static pod only if it is one of Talos' own", async () => {
+  it("shows the log of a static pod only if it is one of Talos' own", async () => {
     const lines = Array.from({ length: 12 }, (_, index) => `line ${index}`);
     const metadata = { namespace: 'kube-system', annotations: { 'kubernetes.io/config.mirror': 'a' } };
-    const [own, added] = ['kube-system/kube-scheduler-c1:app', 'kube-system/tunnel-c1:app'];
-    for (const name of ['kube-scheduler-c1', 'tunnel-c1'])
-      world.kubernetes.put(`/api/v1/namespaces/kube-system/pods/${name}`, {
-        metadata: { ...metadata, name },
+    const [own, added] = ['kube-system/kube-scheduler-c1:kube-scheduler', 'kube-system/tunnel-c1:tunnel'];
+    for (const name of ['kube-scheduler', 'tunnel'])
+      world.kubernetes.put(`/api/v1/namespaces/kube-system/pods/${name}-c1`, {
+        metadata: { ...metadata, name: `${name}-c1` },
         spec: { nodeName: 'c1' },
-        status: crashing,
+        status: { ...crashing, containerStatuses: [{ ...crashing.containerStatuses[0], name }] },
       });
     world.machine('c1').logs = { [own]: [...lines, ''], [added]: lines };
     assert.deepEqual(
       (await logs('c1')).map((log) => [log.source, log.lines]),
       [
-        [own, lines.slice(2)],
+        [own, lines],
         [added, []],
       ],
     );

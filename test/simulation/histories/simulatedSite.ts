@@ -20,6 +20,7 @@ import {
 } from './site';
 import { planWith, rollWith } from '../flags';
 
+const { signLines } = product('build/driver/show/signs');
 const { readStackStatus, statusText } = product('build/driver/cli/commands/status');
 const { situationText } = product('build/driver/cli/situation/read');
 const { readState } = product('build/driver/engine/state/state');
@@ -140,8 +141,11 @@ export class SimulatedHistory implements HistorySite {
   /** What `prox-ops status` finds and prints. */
   readStatus(): Promise<Awaited<ReturnType<typeof readStackStatus>> & { printed: string }> {
     return this.read('status', async ({ stack }) => {
-      const { status, situation } = await readStackStatus(stack);
-      return { status, situation, printed: status ? statusText(status, situation) : situationText(situation!) };
+      const { status, situation, signs } = await readStackStatus(stack);
+      const lines = status
+        ? [statusText(status, situation, undefined, signs)]
+        : [situationText(situation!), ...signLines(signs)];
+      return { status, situation, signs, printed: lines.join('\n') };
     });
   }
 

@@ -8,6 +8,8 @@ import { checkNewSettings } from '../oneNodeFirst';
 import type { Process } from '../process';
 import type { Any } from './apiServer';
 import { membershipStatuses, serviceState, usedBytes } from './etcdReports';
+import { VIP } from './symptoms';
+import { arpTableOf, logOf, reportedSpecs, servicesOf, symptomsOf, withUnmet } from './talosReports';
 import type { Vm } from './vm';
 import { ProxmoxTasks } from './proxmoxTasks';
 import type { Session } from './session';
@@ -33,6 +35,7 @@ function apiServersOf({ machines }: World): Session['apiServers'] {
   const { controlPlanes, etcd } = machines;
   return {
     notReady: (address) => {
+      if (address === undefined && machines.symptoms.get(VIP)?.breaks) return Promise.resolve('connection refused');
       const node = address === undefined ? controlPlanes.vip.holder : machines.at(address)?.name;
       const isReady = etcd.hasQuorum() && controlPlanes.serving().includes(node ?? '');
       return Promise.resolve(isReady ? undefined : 'connection refused');
@@ -165,7 +168,7 @@ function talosOf(world: World, process: Process): Talos {
     machineStatus: (address) =>
       on(address, 'get machinestatus', (vm) => {
         if (outside.waits(vm)) return outside.statusOf(vm);
-        return vm.broken === 'kubelet' && settings.of(vm) ? { ...statusOf(vm), ...NO_KUBELET } : statusOf(vm);
+        return withUnmet(world, vm, { ...statusOf(vm), ...(vm.broken === 'kubelet' && settings.of(vm) && NO_KUBELET) });
       }),
     machineConfiguration: (address, which) =>
       on(address, 'get machineconfig', (vm) => settings.of(vm)?.[which === 'stored' ? 'persisted' : 'active'] ?? ''),
@@ -178,7 +181,8 @@ function talosOf(world: World, process: Process): Talos {
       };
       return on(address, 'apply-config', apply, write);
     },
-    logs: (address, source) => on(address, `logs ${source}`, (vm) => outside.logOf(vm, source)),
+    logs: (address, source) =>
+      on(address, `logs ${source}`, (vm) => [...outside.logOf(vm, source), ...logOf(world, vm, source)]),
     readFile: (address, path) => on(address, `read ${path}`, (vm) => fileOf(world, vm, path)),
     clock: (address, server) =>
       on(address, 'time', (vm) => (outside.queryTime(vm, server), { server: 'ntp', machine: 0, reference: 0 })),
@@ -198,6 +202,7 @@ function talosOf(world: World, process: Process): Talos {
     etcdLeave: (address) => on(address, 'etcd leave', () => world.truth.leaveEtcd(process, address), write),
     etcdRemoveMember: (via, id) => on(via, `etcd remove-member ${id}`, () => etcd.remove(id), write),
     serviceState: (address, service) => on(address, `service ${service}`, (vm) => serviceState(machines, vm, service)),
+    services: (address) => on(address, 'service', (vm) => servicesOf(world, vm)),
     usedBytes: (address, directory) => on(address, 'usage', (vm) => usedBytes(machines, vm, directory)),
     restartKubelet: (address) =>
       on(
@@ -233,10 +238,18 @@ function talosOf(world: World, process: Process): Talos {
     kubeconfig: () => Promise.resolve(''),
     specs: (address, kind) =>
       on(address, `get ${kind}`, (vm) =>
-        kind === 'etcdmembershipstatuses' ? membershipStatuses(machines, vm) : (specsOf(world, vm)[kind] ?? []),
+        kind === 'etcdmembershipstatuses'
+          ? membershipStatuses(machines, vm)
+          : (specsOf(world, vm)[kind] ?? reportedSpecs(world, vm)[kind] ?? []),
       ),
     systemUuid: (address) => on(address, 'get systeminformation', ({ uuid }) => uuid, { insecure: true }),
-    volumes: (address) => on(address, 'get volumes', (vm) => volumesOf(machines.hasDataDisk(vm))),
+    volumes: (address) =>
+      on(address, 'get volumes', (vm) =>
+        volumesOf(machines.hasDataDisk(vm)).map((volume) => {
+          const error = symptomsOf(world, vm).volumes?.[volume.id];
+          return error === undefined ? volume : { ...volume, phase: 'failed', error };
+        }),
+      ),
     downloadedBytes: (address) => on(address, 'usage', (vm) => vm.downloaded ?? 0),
     loopPools: (address) => on(address, 'get discoveredvolumes', () => []),
     dataDiskContents: (address) =>
@@ -260,7 +273,8 @@ function specsOf(
 
 function fileOf(world: World, vm: Vm, path: string): string {
   if (path === '/proc/uptime') return `${(world.clock.now() - (vm.bootedAt ?? 0)) / 1000} 0`;
-  return path === '/proc/cmdline' ? commandLineOf(world, vm) : world.machines.outside.arpTable;
+  if (path === '/proc/meminfo') return 'MemTotal:        3994328 kB\nMemAvailable:    2100000 kB\n';
+  return path === '/proc/cmdline' ? commandLineOf(world, vm) : arpTableOf(world, vm);
 }
 
 function kernelArgumentsOf(schematic = ''): string[] {

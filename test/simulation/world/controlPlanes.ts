@@ -16,6 +16,7 @@ export class ControlPlanes {
   constructor(
     private readonly clock: VirtualClock,
     private readonly api: ApiServer,
+    private readonly isBroken: (vm: Vm) => boolean,
   ) {
     this.vip = new VipElection(
       (expire) => void clock.after(VIP_LEASE, expire),
@@ -31,7 +32,7 @@ export class ControlPlanes {
   /** Nodes whose API server is ready, as long as etcd has a quorum. */
   serving(): string[] {
     const nodes: string[] = [];
-    for (const { vm, ready } of this.servers.values()) if (ready && vm.broken !== 'API server') nodes.push(vm.name);
+    for (const { vm, ready } of this.servers.values()) if (ready && !this.isBroken(vm)) nodes.push(vm.name);
     return nodes;
   }
 

@@ -5,6 +5,7 @@ import { Etcd } from './etcd';
 import type { LinstorWorld } from './linstor';
 import { Outside } from './outside';
 import type { DiskStorage } from './diskStorage';
+import type { Symptoms } from './symptoms';
 import type { BootEntry, Defect, Vm } from './vm';
 import type { Workloads } from './workloads';
 
@@ -25,6 +26,8 @@ export class Machines {
   readonly controlPlanes: ControlPlanes;
   readonly storage: DiskStorage[] = [];
   readonly outside = new Outside((vm) => this.run(vm));
+  /** By node. */
+  readonly symptoms = new Map<string, Symptoms>();
   /** The next machine that gets a release has this defect with it. */
   nextDefect: Defect | undefined;
   onBoot: (vm: Vm) => void = () => undefined;
@@ -40,12 +43,12 @@ export class Machines {
     private readonly workloads: Workloads,
     private readonly linstor: LinstorWorld,
   ) {
-    this.controlPlanes = new ControlPlanes(clock, api);
+    this.controlPlanes = new ControlPlanes(clock, api, (vm) => this.lacks(vm, 'API server'));
     this.etcd = new Etcd(
       clock,
       (address) => {
         const vm = this.at(address);
-        return vm?.stage === 'running' && !vm.hasOldEtcd;
+        return vm?.stage === 'running' && !vm.hasOldEtcd && !this.lacks(vm, 'etcd');
       },
       (address, runs) => {
         const vm = this.at(address);
@@ -68,7 +71,22 @@ export class Machines {
   /** Whether the node's kubelet works. */
   serves(node: string): boolean {
     const vm = this.of(node);
-    return vm?.stage === 'running' && vm.broken !== 'kubelet';
+    return vm?.stage === 'running' && !this.lacks(vm, 'kubelet');
+  }
+
+  /** Whether a defect of its release or a fault of its node keeps this part from working. */
+  private lacks(vm: Vm, part: NonNullable<Symptoms['breaks']>[number]): boolean {
+    return vm.broken === part || this.symptoms.get(vm.node?.name ?? '')?.breaks?.includes(part) === true;
+  }
+
+  private isPluggedIn(vm: Vm): boolean {
+    return this.hasUplink(vm) && !this.lacks(vm, 'network');
+  }
+
+  /** Those that can run start again. */
+  restartServices(vm: Vm): void {
+    this.leave(vm);
+    this.run(vm);
   }
 
   /** Whether its Talos API answers. A worker gets the certificate for that from a control plane, whose trustd needs the time. */
@@ -120,7 +138,7 @@ export class Machines {
     this.onBoot(vm);
     vm.bootId = `boot-${vm.generation}-${this.clock.now()}`;
     vm.bootedAt = this.clock.now();
-    vm.isUnplugged = !this.hasUplink(vm);
+    vm.isUnplugged = !this.isPluggedIn(vm);
     this.takeLease(vm);
     this.later(vm, BOOTS, () => this.endBoot(vm));
   }
@@ -141,7 +159,7 @@ export class Machines {
   /** Call when a bridge has lost its uplink, or has got it back. */
   followUplinks(): void {
     for (const vm of this.vms.values()) {
-      if (!vm.running || this.hasUplink(vm) !== (vm.isUnplugged ?? false)) continue;
+      if (!vm.running || this.isPluggedIn(vm) !== (vm.isUnplugged ?? false)) continue;
       vm.isUnplugged = !vm.isUnplugged;
       vm.stage = 'booting';
       if (vm.isUnplugged) this.leave(vm);
@@ -202,13 +220,13 @@ export class Machines {
     if (vm.stage !== 'running' || (before.apiServer === vm.apiServer && before.release.kubernetes === kubelet)) return;
     if (this.nextDefect !== 'boot') this.spoil(vm);
     if (before.apiServer !== vm.apiServer) this.controlPlanes.restartApiServer(vm);
-    if (vm.broken !== 'kubelet') this.later(vm, KUBELET, () => vm.node && this.register(vm, vm.node));
+    if (!this.lacks(vm, 'kubelet')) this.later(vm, KUBELET, () => vm.node && this.register(vm, vm.node));
   }
 
   /** It reports its node again, or falls silent. */
   restartKubelet(vm: Vm): void {
     const { node } = vm;
-    if (node && vm.broken === 'kubelet') this.noticeSilence(node.name);
+    if (node && this.lacks(vm, 'kubelet')) this.noticeSilence(node.name);
     else if (node) this.later(vm, KUBELET, () => this.register(vm, node));
   }
 
@@ -272,9 +290,9 @@ export class Machines {
     if (!node || vm.isUnplugged) return;
     vm.stage = this.outside.holdsBack(vm) ? 'installing' : 'running';
     if (vm.stage !== 'running') return;
-    if (node.role === 'controlplane' && !vm.hasOldEtcd)
+    if (node.role === 'controlplane' && !vm.hasOldEtcd && !this.lacks(vm, 'etcd'))
       this.etcd.start({ name: node.name, address: vm.address, disk: vm.copyOf ?? vm.generation });
-    if (vm.broken === 'kubelet') return;
+    if (this.lacks(vm, 'kubelet')) return;
     this.later(vm, KUBELET, () => this.register(vm, node));
     if (node.satellite && !vm.isClone) this.startSatellite(vm, KUBELET);
   }

@@ -5,7 +5,7 @@ import type { Vm } from './vm';
 export const OUTSIDE_SERVICES = ['gateway', 'name server', 'time', 'registry'] as const;
 export type OutsideService = (typeof OUTSIDE_SERVICES)[number];
 
-const GATEWAY = '127.251.0.1';
+const GATEWAY = '127.251.0.254';
 const KUBELET = 'ghcr.io/siderolabs/kubelet:v1';
 /** A machine whose configuration names this address as its time server or name server does not need the others. */
 export const SPARE_SERVER = '127.251.0.250';

@@ -17,14 +17,28 @@ export function guestPath(guest: GuestPlace): string {
     : `/nodes/${guest.node}/${guest.type}/${guest.vmid}`;
 }
 
-/** The types of the tasks for a VM's id that have succeeded, the newest first. */
-export async function readTasks(api: Reader, guest: GuestPlace, most: number): Promise<string[]> {
+/** A task that has ended. Its times are seconds since the epoch. */
+interface TaskRow {
+  type: string;
+  /** `OK`, `WARNINGS: 1`, or its error. */
+  status?: string;
+  starttime: number;
+  endtime?: number;
+}
+
+/** The tasks for a VM's id, the newest first. Those of other users need Sys.Audit. */
+export function readTaskRows(api: Reader, guest: GuestPlace, most: number): Promise<TaskRow[]> {
   const [host, vmId] = 'vmId' in guest ? [guest.host, guest.vmId] : [guest.node, guest.vmid];
-  const tasks = await readPath<{ type: string; status?: string }[]>(
-    api,
-    `/nodes/${host}/tasks?vmid=${vmId}&limit=${most}`,
-  );
-  return tasks.filter(({ status = '' }) => /^(OK|WARNINGS)/.test(status)).map(({ type }) => type);
+  return readPath(api, `/nodes/${host}/tasks?vmid=${vmId}&limit=${most}`);
+}
+
+export function hasSucceeded({ status = '' }: TaskRow): boolean {
+  return /^(OK|WARNINGS)/.test(status);
+}
+
+/** The types of those that have succeeded. */
+export async function readTasks(api: Reader, guest: GuestPlace, most: number): Promise<string[]> {
+  return (await readTaskRows(api, guest, most)).filter(hasSucceeded).map(({ type }) => type);
 }
 
 /** The options of a guest. An option with the default value is absent. */

@@ -1,12 +1,15 @@
 import { AdoptedHistory } from '../../adopted/adoptedHistory';
 import { product } from '../../product';
 import type { RollRequest } from '../../request';
+import type { Symptoms } from '../../world/symptoms';
 import { edited } from '../edits';
 import { ProxmoxHistory } from '../proxmoxHistory';
 import type { Ended } from '../site';
 import { BadDayOwner } from './badDayOwner';
 import type { Cut } from './cuts';
+import { inject } from './inject';
 import type { Outages } from './outages';
+import { healthText } from './unknownDay';
 
 const { eventText } = product('build/driver/show/text');
 
@@ -49,6 +52,31 @@ export class BadDay {
   /** What `prox-ops status` prints. */
   async status(): Promise<string> {
     return (await this.site.readStatus()).printed;
+  }
+
+  /** What `prox-ops health` prints. */
+  health(node?: string): Promise<string> {
+    return healthText(this.site, node);
+  }
+
+  /** Gives a node, or `VIP`, a fault. Two minutes pass. @returns its repair. */
+  async inject(node: string, symptoms: Symptoms): Promise<() => Promise<void>> {
+    const repair = await this.site.inProxmox(() => inject(this.site, node, symptoms));
+    return () => this.site.inProxmox(repair);
+  }
+
+  /** The same, but the fault begins with the next boot of the node, such as in a rollout. */
+  injectAtBoot(node: string, symptoms: Symptoms): () => Promise<void> {
+    const { machines, clock } = this.site.site.world;
+    const { onBoot } = machines;
+    let repair = (): void => undefined;
+    machines.onBoot = (vm) => {
+      onBoot(vm);
+      if (vm.name !== node) return;
+      machines.onBoot = onBoot;
+      clock.after(0, () => void (repair = inject(this.site, node, symptoms)));
+    };
+    return () => this.site.inProxmox(() => repair());
   }
 
   /** @param line such as `roll --replace w2`. @returns in `printed` also the run's events. */

@@ -35,6 +35,9 @@ const WRITING: [EditName, number][] = [
   ['data disk', 1],
 ];
 
+/** The remainders of the seeds, divided by 30, whose fault has no cause in the diagnosis. */
+const WITH_UNKNOWN_FAULT = [21, 24];
+
 const STORAGES = [
   { system: 'local-lvm', data: 'local-lvm' },
   { system: 'local-lvm', data: 'nvme' },
@@ -45,15 +48,20 @@ const STORAGES = [
 /** An outage, or a run that is cut after one of its writes, and then what prox-ops advises. */
 export function badDayOf(seed: number, origin: Pick<Cluster, 'adopted'> | undefined): [Step[], Cluster] {
   const random = new Random(seed);
-  const [first, cluster] = (random.chance(0.5) ? outageOf : cutOf)(random, { ...random.pick(STORAGES), ...origin });
+  const draw = WITH_UNKNOWN_FAULT.includes(seed % 30) ? unknownFaultOf : random.chance(0.5) ? outageOf : cutOf;
+  const [first, cluster] = draw(random, { ...random.pick(STORAGES), ...origin });
   // What was left behind may only stop the next replacement.
   const later = random.chance(0.25) ? [{ does: 'replace' }, { does: 'settle' }] : [];
   const steps = [...first, { does: 'settle' }, ...later];
   return [steps.map((step) => ({ ...step, seed: random.below(2 ** 31) }) as Step), cluster];
 }
 
+function unknownFaultOf(_: Random, cluster: Cluster): [object[], Cluster] {
+  return [[{ does: 'outage', what: 'unknown fault' }], cluster];
+}
+
 function outageOf(random: Random, cluster: Cluster): [object[], Cluster] {
-  const what = random.pick(Object.keys(EVENTS) as EventName[]);
+  const what = random.pick((Object.keys(EVENTS) as EventName[]).filter((one) => one !== 'unknown fault'));
   const kinds = IN_REBOOT.includes(what) ? REBOOTING : random.chance(0.5) ? WAITING : [];
   const edits = kinds.length > 0 ? [{ does: 'edit', kinds: [random.pick(kinds)] }] : [];
   // Only the VMs of a built cluster have all their volumes on shared storage.

@@ -2,10 +2,14 @@ import type { OutageCause } from '../../../../driver/run/results';
 import type { CauseKind } from '@prox-ops/operations/runtime/findings/causeKinds';
 import type { Random } from '../../random';
 import { OUTSIDE_SERVICES } from '../../world/outside';
+import { VIP } from '../../world/symptoms';
 import { edited, type StackView } from '../edits';
 import type { ProxmoxHistory } from '../proxmoxHistory';
 import type { Scene } from '../scene';
+import { inject } from './inject';
 import type { Outages } from './outages';
+import { flawsOfAdvice } from './unknownDay';
+import { type UnknownFault, UNKNOWN_FAULTS } from './unknownFaults';
 
 /** An outage that only a person can end. The owner does that only if the first advice names it. */
 export interface Lasting {
@@ -53,6 +57,7 @@ export const EVENTS = {
   'corrupt etcd': corruptEtcd,
   'missing medium': missingMedium,
   'host that stays off': hostStaysOff,
+  'unknown fault': unknownFault,
 } satisfies Record<string, Event>;
 
 export type EventName = keyof typeof EVENTS;
@@ -314,4 +319,22 @@ async function hostStaysOff({ site, scene, stack, tell, attempt }: Setting): Pro
     site.text,
     vms.map((vm) => ({ key: `nodes.${scene.nodeIn(vm)}.host`, value: free })),
   );
+}
+
+/** The owner repairs the fault, once prox-ops has shown it. It may begin while a run has its node out of service. */
+async function unknownFault({ site, scene, random, outages, tell, attempt }: Setting): Promise<void> {
+  const [name, fault] = random.pick(Object.entries<UnknownFault>(UNKNOWN_FAULTS));
+  const node = fault.of === VIP ? VIP : scene.nodeIn(random.pick(scene.nodeVms(fault.of)));
+  let repair: (() => void) | undefined;
+  const begin = (): void => {
+    tell(`${node}: ${name}`);
+    repair = inject(site, node, fault.symptoms);
+  };
+  if (node !== VIP && random.chance(0.3)) {
+    outages.before(new RegExp(`\\|talosctl reboot ${node}$`), () => site.site.world.clock.after(1000, begin));
+    await attempt(['reboot', node]);
+  }
+  if (!repair) await site.inProxmox(begin);
+  for (const flaw of await flawsOfAdvice(site, fault)) site.site.world.truth.violate(flaw);
+  await site.inProxmox(repair!);
 }

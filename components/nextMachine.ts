@@ -4,6 +4,7 @@ import { onceForEach } from '@prox-ops/operations/runtime/onceForEach';
 import * as pulumi from '@pulumi/pulumi';
 import { failuresOf } from '../config/failures/index';
 import { bootNeeds } from '../config/machines/bootNeeds';
+import { nextNics } from '../config/machines/nextNics';
 import { neededPrivileges } from '../config/machines/privileges';
 import { usesFirewall } from '../config/machines/vmHardware';
 import { type NodePlan, planCluster } from '../config/plan';
@@ -18,13 +19,13 @@ const ofCluster = onceForEach((config: StackConfig) => ({
 
 /** What the rules need of the stack file in a direct `pulumi up`, which has no plan. None of it is stored. */
 export function describeNextMachine(config: StackConfig, node: NodePlan): Omit<NextMachine, 'configuration'> {
-  const { name, release, nics, hardware } = node;
+  const { name, release, hardware } = node;
   const { talos, kubernetes } = release;
   const { failures, needs, templates } = ofCluster(config);
   return {
     release: { talos, kubernetes },
     etcd: etcdOf(config, name, talos),
-    macs: nics.map(({ mac }) => mac),
+    nics: nextNics(config, node),
     memory: hardware.memory,
     zone: node.labels[ZONE],
     bootNeeds: needs.filter(({ nodes }) => nodes.includes(name)).map((need) => ({ ...need, nodes: [name] })),

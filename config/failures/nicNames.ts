@@ -3,7 +3,7 @@ import { lacksNic, plannedNics } from '../patches/kernelArguments';
 import { withoutDecrypted } from '../reading/sops';
 import { textsIn, valueAt, type Mapping } from '../reading/values';
 import type { StackConfig } from '../schema';
-import { NAME_BY_SLOT, presentNics } from '../values/nicNames';
+import { NAME_BY_SLOT, presentNics } from '@prox-ops/operations/vmOptions/nicNames';
 import { Problem } from '../problem';
 import type { PatchedMachine } from './machine';
 

@@ -2,7 +2,13 @@ import { onlyVms } from '../nodes/metal';
 import { LINK_KIND } from '../machines/nics';
 import { patchesOf } from '../nodes/bootConfiguration';
 import { planCluster, type NodePlan } from '../plan';
-import { hasPredictableNames, isAbsentNic, NAME_BY_SLOT, presentNics, type VmNics } from '../values/nicNames';
+import {
+  hasPredictableNames,
+  isAbsentNic,
+  NAME_BY_SLOT,
+  presentNics,
+  type VmNics,
+} from '@prox-ops/operations/vmOptions/nicNames';
 import { Problem } from '../problem';
 import { listOf, valueAt } from '../reading/values';
 import type { StackConfig } from '../schema';

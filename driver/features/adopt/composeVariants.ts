@@ -7,7 +7,7 @@ import { pciDevicesOf } from './composeNodes';
 import { nestedValue, asText } from './liveCluster';
 import type { Pair } from './pairing';
 import { needsDevice } from './sharing';
-import { hasPredictableNames, isPredictableName, PREDICTABLE_NAMES } from '../../../config/values/nicNames';
+import { hasPredictableNames, isPredictableName, PREDICTABLE_NAMES } from '@prox-ops/operations/vmOptions/nicNames';
 import { releaseInTag } from '../../../config/nodes/images';
 import { customization } from '../../../config/shapes/images';
 import type { Findings } from './findings';

@@ -17,7 +17,7 @@ import { HIDDEN } from '../../plan/machines/shown';
 import { compareVm, argumentsToKeep, isProtected } from '../../plan/machines/vm';
 import { nextConfiguration, withPatches } from './composePatches';
 import { plannedPairs, type Pair } from './pairing';
-import { macsOf } from '../../plan/machines/compare';
+import { macsOf } from '@prox-ops/operations/vmOptions/nicNames';
 import { byOwner, nodePathInStackFile } from './sharing';
 
 export interface ClusterDescription {

@@ -4,7 +4,7 @@ import { named } from '@prox-ops/operations/runtime/words';
 import { planCluster, type NodePlan } from '../../../config/plan';
 import type { Mapping } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
-import { macsOf } from '../../plan/machines/compare';
+import { macsOf } from '@prox-ops/operations/vmOptions/nicNames';
 import { byHardwareAddress } from '@prox-ops/operations/talosForm/mainDocument';
 import type { Findings } from './findings';
 import type { LiveNode } from './liveCluster';

@@ -17,6 +17,7 @@ import { nodeEditOf } from './nodeEdits';
 import { changesWithStaged } from '@prox-ops/operations/talosForm/valueChanges';
 import { compareVm } from './vm';
 import { appliedVm, inputsOf } from '../../engine/vms/appliedVm';
+import { macsOf } from '@prox-ops/operations/vmOptions/nicNames';
 
 export interface ComparisonSources {
   config: StackConfig;
@@ -82,14 +83,6 @@ export function appliedConfiguration(state: ComparisonSources['state'], node: st
   if (typeof found === 'string') return found;
   const text = inputsOf(state, node, CONFIGURATION_TYPE)?.['machineConfigurationInput'];
   return typeof text === 'string' && /^machine:/m.test(text) ? text : undefined;
-}
-
-/** By the number of the NIC, in lower case. */
-export function macsOf(options: VmOptions): string[] {
-  const macs: string[] = [];
-  for (const [option, { macaddr }] of Object.entries(options))
-    if (macaddr !== undefined) macs[Number(option.slice('net'.length))] = macaddr.toLowerCase();
-  return macs;
 }
 
 function compareTalos(

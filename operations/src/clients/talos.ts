@@ -76,7 +76,6 @@ export type Talos = Omit<
   | 'clientOf'
   | 'discovered'
   | 'linkAddresses'
-  | 'links'
   | 'machineConfigurations'
   | 'maintenanceSpecs'
   | 'recoverEtcd'

@@ -130,7 +130,7 @@ function readLive({ session: { talos }, node: { address } }: Step): Promise<Live
 }
 
 function changesOf([active, stored]: LiveConfigurations, next: NextMachine, applied: string): ValueChange[] {
-  const macs = next.macs.map((mac) => mac.toLowerCase());
+  const { macs } = next.nics;
   const read = (text: string): ReturnType<typeof documentsOf> => byHardwareAddress(documentsOf(text), macs);
   return changesWithStaged([read(active), read(stored)], read(next.configuration), read(applied));
 }

@@ -29,6 +29,10 @@ import { mainDocument } from '../talosForm/mainDocument.js';
 import { nameOf, newParts, readsNewForm } from '../talosForm/newParts.js';
 import { failureFindings, readLiveUnlessDown } from './directUpdate.js';
 import type { LeavingNode } from './rule.js';
+import { askedMachineOfStep, unlessDown } from '../node/unlessDown.js';
+import { goneNames, lostWithImage, renamedNicFindings } from '../preflight/rules/proxmox/renamedNics.js';
+import { macsOf } from '../vmOptions/nicNames.js';
+import { liveOptions } from '../vmOptions/vmOptions.js';
 
 /*
  * What a plan asks about the stack file, for the first step of a direct `pulumi up`. The program describes the node's next machine
@@ -63,7 +67,20 @@ export async function refuseUsedAddress(step: Step): Promise<void> {
     vm: { address: node.address },
   } as const;
   const ports = { signOfUse: deps.signOfUse ?? signOfUse, delay: (ms: number) => ctx.clock.delay(ms, ctx.signal) };
-  refuseBlockers(await usedAddresses([change], { vip: undefined, macs: machine.macs }, ports));
+  refuseBlockers(await usedAddresses([change], { vip: undefined, macs: machine.nics.macs }, ports));
+}
+
+export async function refuseRenamedNics(step: Step): Promise<void> {
+  const { node, session, settings } = step;
+  const next = machineOf(step)?.nics;
+  const config = next && (await session.proxmox.vm(node.vmId))?.config;
+  if (!next || !config) return;
+  const options = liveOptions(config, node.vmId);
+  const renaming = { macs: macsOf(options), options, ofImage: (now: boolean) => lostWithImage(next, now) };
+  const gone = await unlessDown(askedMachineOfStep(step), 'whether a NIC would lose its name', () =>
+    goneNames(session.talos, node, next, renaming),
+  );
+  if (gone?.size) refuseBlockers(await renamedNicFindings(node.name, gone, next, session.kubernetes, settings));
 }
 
 /** The documents that mount a volume under /var/mnt. */

@@ -4,7 +4,7 @@ import { TalosError } from '@prox-ops/operations/clients/talos';
 import { liveOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { stringify } from 'yaml';
 import { configWarnings } from '../../../config/advice/advice';
-import { hasPredictableNames } from '../../../config/values/nicNames';
+import { hasPredictableNames } from '../../../operations/src/vmOptions/nicNames';
 import { planCluster } from '../../../config/plan';
 import { inspectConfig, validate } from '../../../config/validate';
 import type { Sides } from '../../../driver/plan/drift/sides';

@@ -8,7 +8,7 @@ import { Refusal, StepError } from '../../../operations/src/runtime/findings/ref
 import { openStep } from '../../../operations/src/step/step';
 import { configurationDigest } from '../../../operations/src/talosForm/digest';
 import { deploy } from '../support/controllers';
-import { nextMachine } from '../support/nextMachine';
+import { nextMachine, NICS } from '../support/nextMachine';
 import { cluster, RELEASE } from '../support/preflight';
 import { addressOf, type World } from '../support/world';
 
@@ -103,6 +103,17 @@ describe('the rules of a plan in a direct pulumi up', () => {
       'a VM that would be open to everyone',
       () =>
         void world.proxmox.memberships.of.set(8011, { access: [{ ugid: 'guest@pve', roleid: 'NoAccess' }] } as never),
+    ],
+    [
+      'nic-renamed',
+      'an image that renames a NIC which a patch names',
+      () => {
+        const mac = 'bc:24:11:00:00:01';
+        const vm = world.proxmox.vms.get(8011)!;
+        vm.config = { ...vm.config, net0: `virtio=${mac},bridge=vmbr0` };
+        world.talos.links = () => Promise.resolve([{ name: 'ens18', mac }] as never);
+        return { machine: { nics: { ...NICS, macs: [mac], patches: '[{"interface":"ens18"}]' } } };
+      },
     ],
     [
       'boot-server-down',

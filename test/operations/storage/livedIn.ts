@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict';
 import { healthBeforeDrain } from '../../../operations/src/checks/healthBeforeDrain';
+import type { RuleResult } from '../../../operations/src/guards/combine';
+import { type Clients, requestFor } from '../../../operations/src/guards/rule';
+import { RULES } from '../../../operations/src/guards/rules';
+import { valueOf } from '../../../operations/src/runtime/read';
 import { findProblems } from '../../../operations/src/guards/findProblems';
 import { join } from '../../../operations/src/lifecycle/steps';
 import { leave } from '../../../operations/src/migrations/storedProviders';
@@ -55,7 +59,17 @@ export class LivedIn {
     const health = await world.clock.run(healthBeforeDrain(context));
     const own = await world.clock.run(runChecks(context, ownChecks(context.settings)));
     const request = { changes: nodes.map((node) => change(world, node, how)), prepare: [], settings: context.settings };
-    return findProblems({ ...snapshot, health, ownChecks: own }, request, CONTROL_PLANES).findings;
+    const state = valueOf(snapshot.kubernetes);
+    const { proxmox, kubernetes } = context.session;
+    const clients: Clients = { proxmox: async () => proxmox, kubernetes: async () => state && [kubernetes, state] };
+    const results: RuleResult[] = [];
+    for (const rule of Object.values(RULES)) {
+      const [asked, question] = [requestFor(rule, request), rule.beforeRun];
+      if (asked && typeof question === 'object' && 'ask' in question)
+        results.push({ rule, findings: await question.ask(asked, clients) });
+    }
+    const read = { ...snapshot, health, ownChecks: own };
+    return findProblems(read, request, CONTROL_PLANES, undefined, { results }).findings;
   }
 
   /** All blockers, and the warnings about storage, one on each line. */

@@ -2,6 +2,7 @@ import { parse } from 'yaml';
 import { KubernetesUnreachable, type Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { LinstorUnreachable, type Linstor } from '@prox-ops/operations/systems/linstor/client/client';
 import { ProxmoxError, type Proxmox } from '@prox-ops/operations/clients/proxmox/client';
+import type { Link } from '@prox-ops/operations/clients/talosOutput';
 import { TalosError, type Talos } from '@prox-ops/operations/clients/talos';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { checkNewSettings } from '../oneNodeFirst';
@@ -181,6 +182,7 @@ function talosOf(world: World, process: Process): Talos {
       };
       return on(address, 'apply-config', apply, write);
     },
+    links: (address) => on(address, 'get links', (vm) => linksOf(world, vm) as Link[]),
     logs: (address, source) =>
       on(address, `logs ${source}`, (vm) => [...outside.logOf(vm, source), ...logOf(world, vm, source)]),
     readFile: (address, path) => on(address, `read ${path}`, (vm) => fileOf(world, vm, path)),

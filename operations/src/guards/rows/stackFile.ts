@@ -5,6 +5,7 @@ import {
   refuseFailingConfiguration,
   refuseLostEndpoint,
   refuseRemovedVolumes,
+  refuseRenamedNics,
   refuseUnacceptedConfiguration,
   refuseUsedAddress,
 } from '../nextMachine.js';
@@ -47,6 +48,8 @@ export const STACK_FILE_RULES = {
       }),
     ),
   },
+  // Before the run, the comparison of 'lost settings' finds it.
+  'renamed NIC': { concerns: replacesVm, beforeNode: inDirectUpdate(refuseRenamedNics) },
   'outdated state': {
     concerns: 'every run',
     commands: WHOLE_STACK,
@@ -97,7 +100,7 @@ export const STACK_FILE_RULES = {
     commands: ['roll'],
     passedBy: ['unfinished node'],
     beforeRun: 'by the driver',
-    beforeNode: { never: 'It prevents a needless restart, and a direct update restarts no node.' },
+    beforeNode: { never: 'It prevents a needless restart for a setting, which a direct update refuses anyway.' },
   },
   'endpoint of the Kubernetes API': {
     concerns: waitsForCluster,

@@ -251,8 +251,7 @@ export interface NextMachine {
   etcd?: string | undefined;
   /** A secret. */
   configuration: string;
-  /** In the order of the NICs. */
-  macs: string[];
+  nics: NextNics;
   /** MiB */
   memory: number;
   zone?: string | undefined;
@@ -262,6 +261,19 @@ export interface NextMachine {
   usesFirewall: boolean;
   /** What Talos accepts, and what is then certain to fail on the machine. */
   failures: { path: string; message: string; remedy: string; needsNewDisk: boolean }[];
+}
+
+/** What decides the names of the NICs of a next machine. */
+export interface NextNics {
+  /** In the order of the NICs, in lower case. */
+  macs: string[];
+  machineType: string;
+  /** Of its image. */
+  variant: string;
+  /** Whether that image names NICs after their PCI slots. */
+  arePredictable: boolean;
+  /** The owner's patches, which may name NICs. A secret. */
+  patches: string;
 }
 
 /** A privilege of Proxmox that a run needs, and the path for it. */

@@ -1,3 +1,5 @@
+import type { VmOptions } from './vmOptions.js';
+
 /** Removes `net.ifnames=0`, with which the platform nocloud calls NICs eth0, eth1 and so on. */
 export const PREDICTABLE_NAMES = '-net.ifnames';
 
@@ -57,4 +59,12 @@ export function presentNics(absent: string, { isPredictable }: VmNics, key: stri
   if (isPredictableName(absent))
     return ['a new VM calls its NICs eth0, eth1 and so on', `Add ${PREDICTABLE_NAMES} to ${key}`];
   return ['a new VM has fewer NICs, and the first one is eth0', "Add the NIC to the node's networks"];
+}
+
+/** By the number of the NIC, in lower case. */
+export function macsOf(options: VmOptions): string[] {
+  const macs: string[] = [];
+  for (const [option, { macaddr }] of Object.entries(options))
+    if (macaddr !== undefined) macs[Number(option.slice('net'.length))] = macaddr.toLowerCase();
+  return macs;
 }

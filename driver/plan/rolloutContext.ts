@@ -31,6 +31,7 @@ import { planPorts } from './ports';
 import { hasProxmox } from '../../config/nodes/metal';
 import { proxmoxOf } from '../engine/access/clients';
 import type { StackView } from '../engine/view';
+import { dataMountsIn } from '../engine/state/dataMounts';
 
 const { blocker, warning } = findingsAbout('lock');
 
@@ -118,10 +119,8 @@ export async function readClusterSnapshot(stackView: StackView): Promise<Rollout
     const { session, controlPlanes } = view;
     const { clock, deps } = clusterPorts(stack);
     const access = { ...(await stackView.access()), controlPlanes };
-    const snapshot = await readCluster(
-      { view, session, access, settings: settingsOfSteps(stack, config), clock },
-      deps.env,
-    );
+    const settings = { ...settingsOfSteps(stack, config), ...dataMountsIn(await stackView.state()) };
+    const snapshot = await readCluster({ view, session, access, settings, clock }, deps.env);
     const saved = savedEtcd(stack, config);
     if (saved === undefined || 'value' in snapshot.kubernetes)
       return await withBootProblems(snapshot, await stackView.machines());

@@ -23,7 +23,7 @@ import { waitForFreeLock } from '../locks/wait';
 import { stackConfig, stackFileOf } from '../../stack/stackFile';
 import { linstorAccess } from '../../../config/addOns/linstorAccess';
 import { backendPorts, clusterPorts } from '../access/ports';
-import { migrationsIn, readState, outdatingReads } from '../state/state';
+import { migrationsIn, readState, outdatingReads, type StackState } from '../state/state';
 import type { NodePermission } from '@prox-ops/operations/runtime/contract/permission';
 import type { ConfirmedDeletions } from '@prox-ops/operations/runtime/contract/consent';
 import { type Finding, distinctFindings } from '@prox-ops/operations/runtime/findings/finding';
@@ -41,6 +41,7 @@ import {
   type UsersLoss,
 } from '../state/usersResources';
 import { foreignOptionsIn, refuseForeignOptions } from './stackOptions';
+import { dataMountsIn } from '../state/dataMounts';
 
 /** What a run may do to each node, by its name. It may do nothing to the others. */
 export type Permissions = Record<string, NodePermission>;
@@ -108,8 +109,9 @@ export async function update(
   onReconciled: (what: string) => void,
 ): Promise<void> {
   const nodes = Object.fromEntries(Object.entries(permissions).map(([name, permission]) => [name, { permission }]));
-  const givenUp = { ...guardedBySteps(await readState(stack)), ...options.confirmedDeletions };
-  const own = { steps: await currentSettings(stack), isHeldToPlan: true, nodes, givenUp };
+  const state = await readState(stack);
+  const givenUp = { ...guardedBySteps(state), ...options.confirmedDeletions };
+  const own = { steps: await currentSettings(stack, state), isHeldToPlan: true, nodes, givenUp };
   const withSettings = { ...options, run: mergedContext(own, options.run ?? {}), onEvent: dividedListener(options) };
   const asPreview = { ...withSettings, run: { ...withSettings.run, planOnly: true }, policyPacks: [] };
   await withLock(stack, onReconciled, async () => {
@@ -122,10 +124,10 @@ export async function update(
 }
 
 /** The stack file's current settings for lifecycle steps. Their inputs in the state have those of the last update. */
-async function currentSettings(stack: Stack): Promise<NonNullable<RunContext['steps']>> {
+async function currentSettings(stack: Stack, state: StackState): Promise<NonNullable<RunContext['steps']>> {
   const config = await stackConfig(stack);
   return {
-    settings: settingsOfSteps(stack, config),
+    settings: { ...settingsOfSteps(stack, config), ...dataMountsIn(state) },
     ...(config.linstor && { linstor: linstorAccess(config.linstor) }),
   };
 }

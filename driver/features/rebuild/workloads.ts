@@ -82,7 +82,7 @@ async function newDisks(talos: Talos, config: StackConfig, { made, since, kept }
   const withData = planCluster(config).nodes.filter(({ name }) => kept.includes(name));
   const all = await fewAtOnce(withData, async (node) => ({ node, ...(await readKeptPlaces(talos, node.address)) }));
   const byNode = (key: 'paths' | 'deletedDevices'): Record<string, string[]> =>
-    Object.fromEntries(all.map((places) => [places.node.name, places[key]]));
+    Object.fromEntries(all.map((places) => [places.node.name, places[key] ?? []]));
   return { nodes: made, since, kept: byNode('paths'), deletedDevices: byNode('deletedDevices') };
 }
 

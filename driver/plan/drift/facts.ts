@@ -18,6 +18,7 @@ import { planPorts } from '../ports';
 import type { StackView, StackAndState } from '../../engine/view';
 import type { ReadableStack } from '../../engine/state/directRead';
 import type { LoggedEvent } from '../../run/events';
+import { dataMountsIn } from '../../engine/state/dataMounts';
 
 /** The facts about the nodes of the state. @throws CommandError without the cluster's credentials. */
 export async function readClusterFacts(
@@ -44,7 +45,7 @@ export async function readClusterFacts(
       [...found].map(([name, installed]) => [name, { installed, mayStillBoot: mayStillBoot(logged, name, now) }]),
     );
   };
-  const settings = settingsOfSteps(stack, config);
+  const settings = { ...settingsOfSteps(stack, config), ...dataMountsIn(state) };
   const names = [...members.map(({ name }) => name), ...Object.keys(config.nodes)];
   const expected = {
     members,

@@ -19,6 +19,7 @@ import { appliedConfiguration } from '../../plan/machines/compare';
 import { askedMachine, blockIfUnreachable } from '../../plan/askedMachine';
 import { ownerIn } from '../../engine/state/owner';
 import { nodeStage, type NodeStage } from './stage';
+import { dataMountsIn } from '../../engine/state/dataMounts';
 
 export interface KnownNode {
   config: StackConfig;
@@ -79,7 +80,7 @@ export async function inputsFromState(stack: Stack, state: StackState, node: Nod
   return {
     node: { ...node, custody: state.custodyOf(node.name, node) },
     access,
-    settings: settingsOfSteps(stack, config),
+    settings: { ...settingsOfSteps(stack, config), ...dataMountsIn(state) },
   };
 }
 

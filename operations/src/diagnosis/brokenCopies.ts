@@ -3,7 +3,7 @@ import { isUnreachable } from '../cluster/unreachableNodes.js';
 import type { Settings } from '../runtime/contract/contract.js';
 import { tryRead, valueOf } from '../runtime/read.js';
 import { type AcceptanceSettings, isLossAccepted } from '../storage/acceptance.js';
-import { readKeptPlaces, sortLastCopies, unconfirmedPlaces } from '../storage/dataDisk.js';
+import { type KeptPlaces, readKeptPlaces, sortLastCopies, unconfirmedPlaces } from '../storage/dataDisk.js';
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
 import { readView } from '../systems/linstor/placement.js';
 import { type DiagnosisFacts, type NodeFacts, kubernetesNodeOf } from './facts.js';
@@ -12,7 +12,7 @@ import type { ClusterView } from '../cluster/view.js';
 import type { StorageSource } from '../storage/backend.js';
 
 /** What the preflight needs to know whether a new VM would lose data. */
-export type LossSettings = AcceptanceSettings & Pick<Settings, 'rawVolumeOnSystemDisk'>;
+export type LossSettings = AcceptanceSettings & Pick<Settings, 'rawVolumeOnSystemDisk' | 'dataMounts'>;
 
 /**
  * Adds the facts about data for which the preflight would refuse to replace these broken nodes. Never throws.
@@ -52,6 +52,8 @@ async function onlyCopies(
   const copies = storage.lastCopies(member.name).filter((copy) => !isLossAccepted(copy, settings));
   if (copies.length === 0 || !isRecordedAsSafe(member)) return copies.map(({ name }) => name);
   const mayAnswer = (machine?.machine ?? 'ours') === 'ours';
-  const seen = mayAnswer ? valueOf(await tryRead(() => readKeptPlaces(talos, member.address))) : undefined;
-  return sortLastCopies(copies, seen ?? unconfirmedPlaces(settings)).lost.map(({ name }) => name);
+  const unconfirmed = unconfirmedPlaces(settings, member.name);
+  const read = (): Promise<KeptPlaces> => readKeptPlaces(talos, member.address, unconfirmed.configuredPaths);
+  const seen = mayAnswer ? valueOf(await tryRead(read)) : undefined;
+  return sortLastCopies(copies, seen ?? unconfirmed).lost.map(({ name }) => name);
 }

@@ -57,7 +57,7 @@ interface NodeDisks {
   places: KeptPlaces;
   /** Those that its machine reports. */
   volumes: TalosVolume[];
-  /** Its machine has not answered, so its directories count as lost with its VM. */
+  /** Its machine has not answered, so only its configuration shows which directories stay. */
   isUnread?: true;
 }
 
@@ -100,7 +100,10 @@ export function listsOf({ kubernetes, etcd, proxmox, apiServers, linstor }: Clus
   return { kubernetes: nodes, lease: valueOf(kubernetes)?.lease, etcd, proxmox, apiServers, linstor };
 }
 
-type SnapshotSettings = Pick<Settings, 'leaseNamespace' | 'linstorGuardEnabled' | 'rawVolumeOnSystemDisk'>;
+type SnapshotSettings = Pick<
+  Settings,
+  'leaseNamespace' | 'linstorGuardEnabled' | 'rawVolumeOnSystemDisk' | 'dataMounts'
+>;
 
 /** Only reads, and never throws: an error becomes part of the snapshot. */
 export async function takeClusterSnapshot(
@@ -131,19 +134,19 @@ export async function takeClusterSnapshot(
 async function readDataDisks(
   talos: Session['talos'],
   { nodes, storage }: KubernetesState,
-  settings: Pick<Settings, 'rawVolumeOnSystemDisk'>,
+  settings: Pick<Settings, 'rawVolumeOnSystemDisk' | 'dataMounts'>,
 ): Promise<Record<string, NodeDisks>> {
   const found: Record<string, NodeDisks> = {};
   const ask = async (node: Node): Promise<void> => {
     const { name } = node.metadata;
-    found[name] = { places: unconfirmedPlaces(settings), volumes: [], isUnread: true };
+    found[name] = { places: unconfirmedPlaces(settings, name), volumes: [], isUnread: true };
     const copies = storage.systems.flatMap((system) => [...system.copies(name), ...system.lastCopies(name, [])]);
     const address = talosAddress(node);
     // A dead machine would cost a timeout.
     if (address === undefined || (copies.length === 0 && !holds(node, 'Ready'))) return;
     const usesDevices = copies.some(({ place }) => place === 'device');
     const [volumes, loops] = await Promise.all([talos.volumes(address), usesDevices ? talos.loopPools(address) : []]);
-    found[name] = { places: keptPlaces(volumes, loops), volumes };
+    found[name] = { places: keptPlaces(volumes, loops, settings.dataMounts?.[name]), volumes };
   };
   await fewAtOnce(nodes, (node) => withRetry(() => ask(node)).catch(() => undefined));
   return found;

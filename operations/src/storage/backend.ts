@@ -12,7 +12,13 @@ import type { ClusterObjects, Identity } from '../workloads/objects.js';
 import type { WithAction } from '../runtime/contract/nodeChange.js';
 
 /** Where data is on its node: in a directory, on a separate device (a volume group, a whole disk), or not known. */
-export type DataLocation = { path: string } | 'device' | 'unknown';
+export type DataLocation = Directory | 'device' | 'unknown';
+
+interface Directory {
+  path: string;
+  /** The kubelet must find or create it. Without this, the container runtime creates it, also on the system disk. */
+  needsDirectory?: true;
+}
 
 /** A copy of a volume on a node's disks. */
 export interface Copy {

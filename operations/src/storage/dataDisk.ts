@@ -6,7 +6,7 @@ import { listed } from '../runtime/errors.js';
 import type { LastCopy, DataLocation, StorageSystem } from './backend.js';
 
 /** Talos mounts user volumes below this directory, and names them u-NAME. */
-const USER_VOLUMES = '/var/mnt/';
+export const USER_VOLUMES = '/var/mnt/';
 /** A disk with one of these volumes is deleted with the VM. */
 const OF_THE_SYSTEM = ['META', 'STATE', 'EPHEMERAL'];
 
@@ -22,6 +22,8 @@ export interface KeptPlaces {
    * that no device counts as kept. Absent in a lease of an earlier release.
    */
   deletedDevices?: string[];
+  /** In place of `paths`, if the machine is too broken to show its mounts. See `configuredMounts`. */
+  configuredPaths?: string[];
 }
 
 /** A node's data disk, as its machine sees it. */
@@ -34,11 +36,18 @@ export interface SeenDisk extends KeptPlaces {
 export async function readKeptPlaces(
   talos: Pick<Talos, 'volumes' | 'loopPools'>,
   address: string,
-): Promise<Required<KeptPlaces>> {
-  return keptPlaces(...(await Promise.all([talos.volumes(address), talos.loopPools(address)])));
+  configuredPaths?: string[],
+): Promise<KeptPlaces> {
+  return keptPlaces(...(await Promise.all([talos.volumes(address), talos.loopPools(address)])), configuredPaths);
 }
 
-export function keptPlaces(volumes: readonly TalosVolume[], loopPools: readonly string[] = []): Required<KeptPlaces> {
+/** @param configuredPaths count only without /var, because Talos then mounts nothing below it. */
+export function keptPlaces(
+  volumes: readonly TalosVolume[],
+  loopPools: readonly string[] = [],
+  configuredPaths?: string[],
+): KeptPlaces {
+  const hasVar = volumes.some((volume) => volume.id === 'EPHEMERAL' && isMounted(volume));
   const kept = outsideSystemDisk(volumes);
   const raw = volumes.filter((volume) => volume.id.startsWith('r-') && volume.disk !== '' && !kept.includes(volume));
   return {
@@ -47,18 +56,25 @@ export function keptPlaces(volumes: readonly TalosVolume[], loopPools: readonly 
       ...raw.map(({ id }) => `the raw volume ${id.slice(2)} on the system disk`),
       ...loopPools.map((device) => `the loop device ${device}`),
     ],
+    ...(!hasVar && configuredPaths && { configuredPaths }),
   };
 }
 
 /**
- * What counts as kept if the machine does not answer: devices, unless the stack file casts doubt. Its user volumes count only
- * if its VM is gone: then no answer will ever come, and no system disk is left to protect.
+ * What counts as kept if the machine does not answer: devices, unless the stack file casts doubt, and what its configuration
+ * mounts from a data disk. All its user volumes count if its VM is gone: then no system disk is left to protect.
  */
 export function unconfirmedPlaces(
-  { rawVolumeOnSystemDisk, goneNodes }: Pick<Settings, 'rawVolumeOnSystemDisk' | 'goneNodes'>,
+  {
+    rawVolumeOnSystemDisk,
+    goneNodes,
+    dataMounts,
+  }: Pick<Settings, 'rawVolumeOnSystemDisk' | 'goneNodes' | 'dataMounts'>,
   node = '',
 ): KeptPlaces {
+  const configuredPaths = dataMounts?.[node];
   return {
+    ...(configuredPaths && { configuredPaths }),
     paths: goneNodes?.includes(node) ? [posix.resolve(USER_VOLUMES)] : [],
     deletedDevices: rawVolumeOnSystemDisk ? ['a raw volume that a patch puts on the system disk'] : [],
   };
@@ -92,9 +108,13 @@ export function describeMissing(volume: TalosVolume): string {
   return `${mountPointOf(volume)} is not mounted (${[volume.phase, volume.error].filter(Boolean).join(': ')})`;
 }
 
-export function isOnDataDisk(place: DataLocation, { paths, deletedDevices = [] }: KeptPlaces): boolean {
+export function isOnDataDisk(
+  place: DataLocation,
+  { paths, deletedDevices = [], configuredPaths = [] }: KeptPlaces,
+): boolean {
   if (typeof place === 'string') return place === 'device' && deletedDevices.length === 0;
-  return paths.some((path) => `${posix.normalize(place.path)}/`.startsWith(`${path}/`));
+  const mounts = place.needsDirectory ? [...paths, ...configuredPaths] : paths;
+  return mounts.some((path) => `${posix.normalize(place.path)}/`.startsWith(`${path}/`));
 }
 
 /** Last copies that are deleted with a VM whose data disk is kept, and those that only wait for the node's return. */

@@ -34,7 +34,7 @@ const PERCENT_STEP = 5;
 
 /**
  * What stays on the data disk, from the lease if an earlier run has recorded it: by now, the machine may be off. If it
- * is down, data in directories counts as lost.
+ * is down, see `unconfirmedPlaces`.
  */
 export async function keptPlacesOf(step: Step): Promise<KeptPlaces> {
   const { progress } = await requireLease(step);
@@ -43,7 +43,10 @@ export async function keptPlacesOf(step: Step): Promise<KeptPlaces> {
   // Not the contents of a disk that the next VM gives up: its join would wait for them.
   const { dataSlots } = successorOf(step);
   const answer = await unlessDown(askedMachineOfStep(step), 'what is on its data disk', () =>
-    Promise.all([readKeptPlaces(talos, step.node.address), talos.dataDiskContents(step.node.address, dataSlots)]),
+    Promise.all([
+      readKeptPlaces(talos, step.node.address, step.settings.dataMounts?.[step.node.name]),
+      talos.dataDiskContents(step.node.address, dataSlots),
+    ]),
   );
   if (!answer) {
     step.report('cannot find out which directories are on its data disk, because the machine is down', 'routine');

@@ -8,6 +8,7 @@ import { LEASE } from '../support/world';
 import { admitting, LivedIn } from './livedIn';
 import { KEPT, NodeSteps } from './nodeSteps';
 import { KEEPS_DISK } from '../support/preflight';
+import { isOnDataDisk, keptPlaces } from '../../../operations/src/storage/dataDisk';
 
 const ON_DATA_DISK = { phase: 'ready', disk: '/dev/sdb' };
 const RAW: TalosVolume = { id: 'r-lvm', phase: 'ready', disk: '/dev/sda' };
@@ -73,6 +74,46 @@ describe('data counts as kept only if that is proven', () => {
     home.volume('photos', { local: { path: '/var/mnt/data/photos' }, ...admitting('w1') });
     machine().moreVolumes = [{ id: 'u-data', ...ON_DATA_DISK, unmounted: true }];
     await isLost(/default\/photos/);
+  });
+
+  describe('a directory of a broken machine', () => {
+    const PHOTOS = { path: '/var/mnt/data/photos' };
+    const dies = (): void => {
+      home.world.ready('w1', false);
+      machine().reachable = false;
+    };
+    beforeEach(() => home.world.set({ dataMounts: { w1: ['/var/mnt/data'] } }));
+
+    it('stays if its configuration mounts it from the data disk', async () => {
+      home.volume('photos', { local: PHOTOS, ...admitting('w1') });
+      home.volume('mail', { hostPath: { path: '/var/mnt/data/mail', type: 'DirectoryOrCreate' }, ...admitting('w1') });
+      dies();
+      await isAllowed();
+    });
+
+    it('stays if Talos cannot mount /var', () => {
+      const volumes = [
+        { id: 'EPHEMERAL', phase: 'failed', disk: '/dev/sda' },
+        { id: 'u-data', ...ON_DATA_DISK, unmounted: true as const },
+      ];
+      assert.ok(isOnDataDisk({ ...PHOTOS, needsDirectory: true }, keptPlaces(volumes, [], ['/var/mnt/data'])));
+    });
+
+    it('is lost if the machine shows that only this volume is not mounted', async () => {
+      home.volume('photos', { local: PHOTOS, ...admitting('w1') });
+      machine().moreVolumes = [{ id: 'u-data', ...ON_DATA_DISK, unmounted: true }];
+      await isLost(/default\/photos/);
+    });
+
+    for (const [title, spec] of Object.entries({
+      'is below another mount point': { local: { path: '/var/mnt/cache/photos' } },
+      'may have been created by the container runtime': { hostPath: PHOTOS },
+    }))
+      it(`is lost if it ${title}`, async () => {
+        home.volume('photos', { ...spec, ...admitting('w1') });
+        dies();
+        await isLost(/default\/photos/);
+      });
   });
 
   describe('an encrypted volume', () => {

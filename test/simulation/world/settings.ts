@@ -28,10 +28,11 @@ export function configurationOf(
   const patches = [...talos.patches.cluster, ...node.patches].map((patch) => patch['machine'] as object);
   const version = node.inPlace?.controlPlane ?? release.kubernetes;
   const server = role === 'controlplane' ? { apiServer: { image: `registry.k8s.io/kube-apiserver:${version}` } } : {};
-  const cluster = talos.patches[role].map((patch) => patch['cluster'] as object);
+  const cluster = talos.patches[role].flatMap((patch) => (patch['cluster'] as object | undefined) ?? []);
+  const documents = talos.patches[role].filter(({ kind }) => kind).map((patch) => `---\n${JSON.stringify(patch)}\n`);
   const text = (parts: object[]): string => JSON.stringify(parts.reduce(merged));
   const boot = (talos.contract ?? release.talos) >= 'v1.12' ? { install: { grubUseUKICmdline: true } } : {};
-  return `machine: ${text([own, boot, ...patches])}\ncluster: ${text([server, ...cluster])}\n`;
+  return `machine: ${text([own, boot, ...patches])}\ncluster: ${text([server, ...cluster])}\n${documents.join('')}`;
 }
 
 function merged(base: object, patch: object): object {

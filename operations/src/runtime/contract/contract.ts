@@ -94,6 +94,8 @@ export interface Settings {
   safeDrivers?: string[];
   /** A patch may put a raw volume on the system disk. Used for machines that cannot be asked. */
   rawVolumeOnSystemDisk?: true;
+  /** By node: the directories that its machine configuration mounts from a data disk. Only a run sets this. */
+  dataMounts?: Record<string, string[]>;
   /** Codes of Ceph's warnings that do not stop a rollout. Absent: only the harmless ones. */
   acceptedCephWarnings?: string[];
   /** The user's own checks. Absent: none. */

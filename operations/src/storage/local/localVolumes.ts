@@ -57,7 +57,9 @@ function mayBeLocal(volume: Volume): boolean {
 /** A device that a volume group or a pool has for itself, or a directory. Unknown drivers may use either. */
 function placeOf({ spec }: Volume): DataLocation {
   const path = spec?.hostPath?.path ?? spec?.local?.path;
-  if (path !== undefined) return path.startsWith('/dev/') ? 'device' : { path };
+  const needsDirectory = spec?.local !== undefined || Boolean(spec?.hostPath?.type);
+  if (path !== undefined)
+    return path.startsWith('/dev/') ? 'device' : { path, ...(needsDirectory && { needsDirectory }) };
   return isOnDevices(spec?.csi?.driver) ? 'device' : 'unknown';
 }
 

@@ -156,6 +156,8 @@ async function withoutApi(
   const { causes, facts } = await diagnoseCluster(view, 'causes', { kubernetes: trouble, proxmox });
   const isOff = controlPlanes.every(({ name }) => firstCause(causes, name)?.cause.kind === 'vm stopped');
   if (!isOff) return { ...situation('unreachable', cause), causes, facts };
-  const off = situation('off', `${subject} is off`, command('start it', 'start'));
+  // Such as a host that lacks the memory.
+  const obstacle = causes.find(({ cause: { kind }, next }) => kind === 'vm stopped' && !next.command);
+  const off = situation('off', `${subject} is off`, obstacle?.next ?? command('start it', 'start'));
   return { ...off, message: `${off.message} ${restoredText(facts)}`.trim() };
 }

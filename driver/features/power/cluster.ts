@@ -1,7 +1,7 @@
 import type { ClusterAccess, NodeTarget } from '@prox-ops/operations/runtime/contract/contract';
 import { ClusterPower } from '@prox-ops/operations/methods/power/clusterPower';
 import { returnToService, takeOutOfService } from '@prox-ops/operations/procedure/changeNodes';
-import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
+import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findings/finding';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { planCluster, replacementOrder, targetOf } from '../../../config/plan';
 import { settingsOfSteps } from '../../engine/access/access';
@@ -20,10 +20,13 @@ import { changeAsUnit, type ShutdownUnit } from './unit';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import type { UnknownVm } from '@prox-ops/operations/diagnosis/facts';
 import { causeFindings } from '@prox-ops/operations/diagnosis/gates';
-import { onHost } from '@prox-ops/operations/runtime/findings/ways';
+import { onHost, person } from '@prox-ops/operations/runtime/findings/ways';
 import { named } from '@prox-ops/operations/runtime/words';
 import { diagnoseIfPossible, warnOfCauses } from '../../rollout/guards/causes';
 import { bySeverity } from '../../run/publishedFindings';
+import type { ProxmoxSite } from '@prox-ops/operations/clients/proxmox/inventory';
+import { hostsShortOfMemory } from '@prox-ops/operations/diagnosis/hostMemory';
+import { valueOf } from '@prox-ops/operations/runtime/read';
 
 /** A run that needs only the stack file and these credentials. Those that are not known are empty. */
 export interface PowerRun extends Pick<RunSession, 'log' | 'runId' | 'holder'> {
@@ -110,7 +113,8 @@ export async function startCluster(run: PowerRun): Promise<ExitCode> {
     );
   const { causes = [], facts } = (await diagnosisWithin(run, 12 * DIAGNOSIS)) ?? {};
   const halfReplaced = facts?.nodes.flatMap(({ member }) => (member.isOut ? member.name : [])) ?? [];
-  const { method, unit } = await unitOf(run, 'start', 0, halfReplaced);
+  const { method, unit, machines } = await unitOf(run, 'start', 0, halfReplaced);
+  warnOfCauses(run.log, [], await memoryWarnings(run, machines, valueOf(facts?.proxmox)));
   await startAroundCauses(run, method, causes);
   if (run.whyNoTalosctl !== undefined) {
     await method.startVms();
@@ -130,17 +134,37 @@ export async function startCluster(run: PowerRun): Promise<ExitCode> {
 const DIAGNOSIS = 5;
 
 /** Undefined if it is not known in time. */
-async function diagnosisWithin({ stack, built }: PowerRun, seconds: number): Promise<Comparison | undefined> {
-  if (!built) return undefined;
+async function diagnosisWithin(run: PowerRun, seconds: number): Promise<Comparison | undefined> {
+  return run.built && within(run, seconds, diagnoseIfPossible(run.stack));
+}
+
+/** Undefined if it fails or is late. */
+async function within<T>({ stack }: PowerRun, seconds: number, answer: Promise<T>): Promise<T | undefined> {
   const timer = new AbortController();
   const late = clusterPorts(stack).clock.delay(seconds * 1000, timer.signal);
-  const found = await Promise.race([diagnoseIfPossible(stack), late]).catch(() => undefined);
+  const found = await Promise.race([answer, late]).catch(() => undefined);
   timer.abort();
   return found ?? undefined;
 }
 
-function outlastsStart({ next }: Diagnosed): boolean {
-  return next.command?.[1] !== 'start';
+function outlastsStart({ cause, next }: Diagnosed): boolean {
+  return cause.kind !== 'vm stopped' && next.command?.[1] !== 'start';
+}
+
+/** Only warnings: after a power cut, no one may be at hand to make room, and the VMs may fit as they did before. */
+async function memoryWarnings(run: PowerRun, machines: NodeTarget[], known?: ProxmoxSite): Promise<Finding[]> {
+  const { proxmoxEndpoint, proxmoxToken } = run.access;
+  if (proxmoxToken === '') return [];
+  const site =
+    known ?? (await within(run, DIAGNOSIS, clusterPorts(run.stack).proxmox(proxmoxEndpoint, proxmoxToken).site()));
+  const vmIds = machines.map(({ vmId }) => vmId);
+  return [...(site ? hostsShortOfMemory(site, vmIds) : [])].map(([host, message]) =>
+    findingsAbout('proxmox').warning('memory-scarce-for-all', {
+      object: `memory of host ${host}`,
+      message,
+      next: person(`The nodes are started anyway. Stop or move another VM of ${host} soon.`),
+    }),
+  );
 }
 
 /** Starts the other VMs if a node cannot start, and does not wait for a cluster that cannot become healthy. @throws CommandError. */

@@ -38,6 +38,7 @@ import {
   wayAfterBothReleases,
   whyUnreachable,
 } from './nodeCase.js';
+import { wayToStart } from './hostMemory.js';
 
 /** What each cause of a node says, and its way out. */
 export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
@@ -128,13 +129,7 @@ export const NODE_ROWS: Record<NodeKind, CauseRow<Case>> = {
   ]),
   'vm stopped': down('power', (about) => [
     valueOf(about.node.vm)?.wasReset ? resetOf(about) : `${vmOf(about)} is stopped`,
-    withVolumeFirst(
-      about,
-      command(
-        `start ${about.found.filter(({ kind }) => kind === 'vm stopped').length > 1 ? 'the stopped nodes' : 'it'}`,
-        'start',
-      ),
-    ),
+    withVolumeFirst(about, wayToStart(about)),
   ]),
   // Like a VM that is off, it will not answer later.
   'release does not boot': broken('power', 'release-does-not-boot', ({ facts, node: { member, installed } }) => [

@@ -257,7 +257,7 @@ export const WARNING_CODES = {
   'manual-taint-needs-run':
     'If the run is interrupted, pods can start on the new VM before it has its manual taints again.',
   'memory-scarce': "The host may have too little free memory for the node's VM.",
-  'memory-scarce-for-all': 'The host may have too little free memory for all of its new VMs together.',
+  'memory-scarce-for-all': 'The host may have too little free memory for all VMs that the command starts there.',
   'no-etcd-snapshot': 'No etcd snapshot can be saved first, because etcd does not answer.',
   'node-joined-late': 'A node has joined the cluster after its run had ended.',
   'node-unfinished': 'An earlier run has left a node out of service.',

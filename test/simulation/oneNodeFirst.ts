@@ -17,7 +17,7 @@ export function checkNewSettings(world: World, process: Process, vm: Vm): void {
   const { settings, truth, machines } = world;
   const isBroken = (one: Vm): boolean => one.broken !== undefined && one.broken !== 'API server';
   // Its new settings may be the cure.
-  const isDown = vm.running && (!machines.serves(vm.name) || !world.isApiUp());
+  const isDown = vm.running ? !machines.serves(vm.name) || !world.isApiUp() : vm.wasStoppedWithoutApi === true;
   if (nodeInLease(world) !== vm.name && !isDown && process.wokeAt + 1_000 < world.clock.now())
     truth.violate(`${vm.name} got new settings, although the rollout lease is not held for it`);
   for (const other of settings.changed())

@@ -81,6 +81,7 @@ export class Truth {
 
   /** Call when a process does this to a machine. One that has no configuration yet is no node. */
   noteAct({ driver }: Process, vm: Vm | undefined, act: Act): void {
+    if (vm?.stage === 'running' && act === 'stopped') vm.wasStoppedWithoutApi = !this.world.isApiUp();
     if (vm?.node) this.runs.get(driver)?.onAct(vm.node.name, act);
   }
 

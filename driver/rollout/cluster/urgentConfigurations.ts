@@ -51,7 +51,7 @@ export function urgentConfigurations(
 }
 
 /** Those whose machines wait for something outside. Only Talos shows them, so they are known without the Kubernetes API. */
-function waitingNodes(causes: RolloutContext['causes'] = []): string[] {
+export function waitingNodes(causes: RolloutContext['causes'] = []): string[] {
   return causes.flatMap(({ cause: { kind, node = [] } }) => (OUTSIDE_KINDS.some((one) => one === kind) ? node : []));
 }
 
@@ -100,7 +100,7 @@ export async function configureBlocked(
 }
 
 /** Whether these nodes and the Kubernetes API work within that many seconds. */
-function comeUp({ stack, log, signal }: Session, names: string[], seconds: number): Promise<boolean> {
+export function comeUp({ stack, log, signal }: Session, names: string[], seconds: number): Promise<boolean> {
   return until({
     clock: clusterPorts(stack).clock,
     signal,

@@ -38,6 +38,8 @@ import {
   planAgain,
   type PlannedPass,
 } from './attempt';
+import { growBlocked } from './urgentGrowth';
+import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 
 // The phases of `roll` up to its confirmation, in their order. Those that deal with an earlier run are in leftovers.ts and parts.ts.
 
@@ -90,7 +92,7 @@ export async function preflight(given: PlannedPass): Promise<CheckedPass | End> 
   const waiting = pass.plan.nodes.filter(({ name }) => !inProgress.includes(name));
   const blocked = refuseFailedReleases(caller.failedReleases, waiting, context.config, request.unattended) ?? found;
   const urgent = urgentIn(pass);
-  if (blocked !== undefined) return endBlocked(pass, urgent, blocked);
+  if (blocked !== undefined) return endBlocked(pass, urgent, blocked, report.blockers);
   const limits = { windows: request.unattended ? context.config.rollout.windows : [], timeLimit: request.timeLimit };
   const deadline = new Deadline({ ...limits, began }, report, clusterPorts(session.stack).clock);
   return { ...pass, report, urgent, deadline };
@@ -108,10 +110,17 @@ function urgentIn({ attempt, context, inProgress, interruptedVms, previewed, pla
   return urgentConfigurations({ remaining }, context, attempt.session, attempt.request);
 }
 
-/** Does what may cure the blockers: the urgent configurations, and then the nodes that are out of service. */
-async function endBlocked(pass: PlannedPass, urgent: ResourceChange[], problems: string): Promise<End> {
+/** Does what may cure the blockers: larger VMs, the urgent configurations, and then the nodes that are out of service. */
+async function endBlocked(
+  pass: PlannedPass,
+  urgent: ResourceChange[],
+  problems: string,
+  blockers: Finding[],
+): Promise<End> {
   const { attempt, context, basis } = pass;
   const { session } = attempt;
+  const grown = await growBlocked(pass, blockers);
+  if (grown) return grown;
   const refusal = withExtent(problems, session.log.hasChanged());
   const mayConfigure = urgent.length > 0 && (await isConfirmed(attempt, { ...EMPTY_PLAN, remaining: urgent }));
   const blocked = mayConfigure

@@ -12,7 +12,7 @@ import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { differencesOfKind } from '../../../config/planner/differences';
-import { topProperty } from '../../../config/planner/vmProperties';
+import { topProperty, VM_PROPERTIES } from '../../../config/planner/vmProperties';
 import { valueAt } from '../../../config/reading/values';
 import { vmHardware } from '../../../config/machines/vmHardware';
 import { plain } from '../../engine/state/deployment';
@@ -23,7 +23,7 @@ import { configurationsOf } from '../../plan/machines/render';
 import type { PlannedNode } from '../../plan/rollPlan';
 import { isOtherRunActive, tryReadLease } from '../common/lease';
 import { stepOptions } from '../node/procedureRun';
-import { nodeInputs } from '../node/runningNode';
+import { type KnownNode, nodeInputs } from '../node/runningNode';
 import { type Run, unstoppable } from '../common/run';
 import { applyUpdate } from '../common/update';
 import { withKeptKubernetes, keptKubernetes } from './keptKubernetes';
@@ -143,6 +143,17 @@ export async function revertNodeSettings(run: Run, name: string, undo: Undo): Pr
     configuration: undo.configured ? appliedConfiguration(state, name) : undefined,
     updateVm: (kept) => updateVm(run, name, joined, kept),
   });
+}
+
+/** Gives a stopped VM the memory, the cores and the disk sizes of the stack file. Its other hardware stays as it is. */
+export function growVm(run: Run, { config, state, planned, joined }: KnownNode): Promise<void> {
+  const hardware = vmHardware(config, planned);
+  const others = Object.keys({ ...vmInputs(state, planned.name), ...hardware }).filter(
+    (key) => key !== 'memory' && [...VM_PROPERTIES.restart, ...VM_PROPERTIES.apply].map(topProperty).includes(key),
+  );
+  const kept = previousVm(state, planned.name, others, planned.hardware.disk);
+  const [cores, sockets] = ['cores', 'sockets'].map((key) => valueAt(hardware, ['cpu', key]));
+  return updateVm(run, planned.name, joined, { ...kept, cpu: { ...(kept['cpu'] as object), cores, sockets } });
 }
 
 /** The arguments of the VM in the state. A system disk keeps the size that it has grown to. */

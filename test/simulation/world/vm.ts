@@ -55,6 +55,8 @@ export interface Vm {
   ha?: 'started' | 'stopped';
   /** It runs, but has no network. To all others, it is a machine that never ends its boot. */
   isUnplugged?: boolean;
+  /** The Kubernetes API was down when a run last stopped it, so that run could take no lease. */
+  wasStoppedWithoutApi?: boolean;
   /** Its shutdown never ends. */
   hangs?: true;
   /** The node that it was configured as. */

@@ -6,7 +6,7 @@ import { plannedRebootMode, rebootMachine, whileTalosIsUnreachable } from '../..
 import { refuseClosedGate, refuseUnstartableVm } from '../../guards/possibleVm.js';
 import { requireLease } from '../../lease/rolloutLease.js';
 import { expectWithin, type Step } from '../../step/step.js';
-import { powerOff, powerOn } from '../../vm/machinePower.js';
+import { type Power, powerOff, powerOn } from '../../vm/machinePower.js';
 import { refuseAbsentDevices } from '../../preflight/rules/proxmox/hostDevices.js';
 import { protectDataDisks } from '../../storageSteps/dataDisks.js';
 import { messageOf } from '../../runtime/errors.js';
@@ -53,11 +53,22 @@ export async function takesPendingChanges({ session, node }: Step): Promise<bool
   return lock === undefined && !(typeof hotplug === 'string' && /memory|cpu/.test(hotplug));
 }
 
+interface Restart extends Pick<Power, 'write'> {
+  /** No later run could read from the lease that the VM must be started. */
+  startsAfterFailure: boolean;
+}
+
 /** Shuts the machine down, lets `change` work on its VM, and starts it again. */
-export async function restartVm(step: Step, change: () => Promise<void>): Promise<void> {
-  const { node, inputs, session, ctx, report } = step;
+export async function restartVm(
+  step: Step,
+  change: () => Promise<void>,
+  { write, startsAfterFailure }: Restart = {
+    write: (act) => whileHeld(step, act),
+    startsAfterFailure: isOnlyControlPlane(step.inputs),
+  },
+): Promise<void> {
+  const { node, session, ctx, report } = step;
   const { talos, proxmox } = session;
-  const write = <T>(act: () => Promise<T>): Promise<T> => whileHeld(step, act);
   const power = { node, talos, proxmox, clock: ctx.clock, report, write };
   requirePermitted(step, 'stop');
   await powerOff(power, ctx.clock.elapsed() + SHUTS_DOWN_WITHIN);
@@ -65,8 +76,7 @@ export async function restartVm(step: Step, change: () => Promise<void>): Promis
     await write(() => protectDataDisks(step));
     await write(change);
   } catch (error) {
-    // While the only control plane is off, no later run can read the way back from the lease.
-    if (isOnlyControlPlane(inputs)) await powerOn(power, proxmox).catch((cause: unknown) => report(messageOf(cause)));
+    if (startsAfterFailure) await powerOn(power, proxmox).catch((cause: unknown) => report(messageOf(cause)));
     throw error;
   }
   await powerOn(power, proxmox);

@@ -44,9 +44,10 @@ const DONE = 'exit code 0';
 /** Milliseconds without power. */
 const PAUSE = 600_000;
 
+const INSTALLS_CNI = { volumes: [{ name: 'cni', hostPath: { path: '/etc/cni/net.d' } }] };
 const DNS = { 'k8s-app': 'kube-dns' };
 const workloads = ({ parallel }: RollRequest): Workload[] => [
-  { kind: 'DaemonSet', namespace: 'kube-system', name: 'cni', everywhere: true },
+  { kind: 'DaemonSet', namespace: 'kube-system', name: 'cni', everywhere: true, spec: INSTALLS_CNI },
   { kind: 'ReplicaSet', namespace: 'kube-system', name: 'coredns', replicas: 2, spare: 1, labels: DNS },
   { kind: 'ReplicaSet', namespace: 'default', name: 'web', replicas: 3, spare: parallel ?? 1 },
   { kind: 'StatefulSet', namespace: 'default', name: 'db', replicas: 1, volume: 'pvc-db' },

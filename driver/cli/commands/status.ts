@@ -83,7 +83,16 @@ export async function readStackStatus(
 
 /** @param status undefined if the cluster cannot be asked. The nodes are then those of the stack file. */
 function statusJson(planned: NodePlan[], status: StackStatus | undefined): object {
-  const { state = { nodes: [] }, edits = [], manualChanges = [], unread = [], held = [], sides, facts } = status ?? {};
+  const {
+    state = { nodes: [] },
+    edits = [],
+    manualChanges = [],
+    unread = [],
+    held = [],
+    unwell = [],
+    sides,
+    facts,
+  } = status ?? {};
   const differences = publishedDifferences(edits, manualChanges);
   const nodes = planned.map((node) => {
     const schematic = sides?.get(node.name)?.live.image;
@@ -108,6 +117,7 @@ function statusJson(planned: NodePlan[], status: StackStatus | undefined): objec
     ),
     differences,
     unread,
+    unwell,
     linstorTrouble: facts?.linstor && 'trouble' in facts.linstor ? facts.linstor.trouble : undefined,
   } satisfies Omit<Status, OfCommand>;
 }
@@ -141,6 +151,7 @@ export function statusText(
     table,
     ...causeLines(causes),
     ...signLines(signs),
+    ...unwellLines(status),
     ...staleLines(status, situation),
     ...(waiting === undefined ? [] : [waiting]),
     ...(isIdle ? warningLines(status.failedReleases) : []),
@@ -166,6 +177,11 @@ export function rollAdvice(status: StackStatus, situation: SituationFinding | un
   const blocked = isIdle ? hinderedNodes(status) : [];
   const next = isIdle && edits.length > 0 && !causes.some(stopsRollouts) ? [rollLine(edits, blocked)] : [];
   return { isIdle, blocked, next };
+}
+
+function unwellLines({ unwell }: StackStatus): string[] {
+  if (unwell.length === 0) return [];
+  return ['The cluster is not healthy:', ...unwell.map((line) => `  ${line}`), `To see more: ${proxOps('health')}`];
 }
 
 /** With this cause, not all nodes can be compared with the stack file. */

@@ -5,7 +5,14 @@ import { ClusterView } from '../cluster/view.js';
 import { readNode } from '../node/cordon.js';
 import { isAcceptedMissing } from '../workloads/accepted.js';
 import { cephCheck } from '../systems/rook/check.js';
-import { type Check, type CheckContext, symptomsText, sentencesOf } from '../cluster/check.js';
+import {
+  type Check,
+  type CheckContext,
+  type CheckResult,
+  symptomsText,
+  sentencesOf,
+  verdict,
+} from '../cluster/check.js';
 import { dnsCheck } from './dns.js';
 import { fluxBeforeCheck, fluxProblems, type FluxFinding } from '../systems/flux/check.js';
 import { gpuCheck } from './gpu.js';
@@ -42,7 +49,8 @@ const BEFORE_CHECKS: readonly Check[] = [
 /** The checks that fail before a drain. Those that are excusable are warnings. @param first the node that leaves first. */
 export function healthFindings({ checks }: HealthReport, first?: string): Finding[] {
   return checks.flatMap((check): Finding | [] => {
-    const { id: object, result } = check;
+    const { id: object } = check;
+    const result = withoutEssential(check.result);
     if (result.outcome !== 'fail') return [];
     const [{ expected, found, problems }, why] = [result, mismatchText(result, 'check')];
     if (isExcusable(check)) {
@@ -56,6 +64,16 @@ export function healthFindings({ checks }: HealthReport, first?: string): Findin
     const next = person(advice || `Fix it first. Details: ${proxOps('health')}`);
     return blocker('health-check-fails', { object, expected, found, message, next });
   });
+}
+
+/** These are not ignored, and have a rule in the preflight. */
+function withoutEssential(result: CheckResult): CheckResult {
+  if (result.outcome !== 'fail' || !result.problems?.some(({ essential }) => essential)) return result;
+  return verdict(
+    result.problems.filter(({ essential }) => !essential),
+    result.expected,
+    '',
+  );
 }
 
 /** A check that did not finish reports no problems that could be excused. */

@@ -11,9 +11,10 @@ import { isProbe } from './probe/manifest.js';
 import { awaitsNewerApi } from '../cluster/staticPods.js';
 import { counted, named } from '../runtime/words.js';
 import { referenceTo } from '../cluster/timeoutReasons.js';
+import { isEssential, runsOnServingNode } from './essentialPods.js';
 
 /** Everything else depends on these pods, so each must be Ready. */
-const CRITICAL_NAMESPACES = ['kube-system'];
+export const CRITICAL_NAMESPACES = ['kube-system'];
 const BROKEN = [
   'CrashLoopBackOff',
   'ImagePullBackOff',
@@ -35,12 +36,15 @@ function podsCheckWith(problemsOf: (pod: Pod, now: number) => Finding[]): Check 
       const all = await ctx.view.pods();
       const pods = all.filter((pod) => isChecked(ctx, pod.spec?.nodeName) && !awaitsNewerApi(pod, all));
       const now = ctx.clock.now();
+      const isFailing = (pod: Pod): boolean => isEssential(pod) && problemsOf(pod, now).length > 0;
+      const nodes = pods.some(isFailing) ? await ctx.view.nodes() : [];
       const problems = pods.flatMap((pod) =>
         problemsOf(pod, now).map((problem): Finding => ({
           ...problem,
           object: keyOf(pod),
           ...faultOf(pod),
           ...excusesOf(pod),
+          ...(isEssential(pod) && runsOnServingNode(pod, nodes) && { essential: true }),
           pod: referenceTo(pod),
         })),
       );
@@ -82,14 +86,14 @@ function excusesOf(pod: Pod): Pick<Finding, 'acceptedAs' | 'occasional'> {
  * Before a node is drained, every pod counts that may fail the check later: one that is Pending for only a moment so far,
  * and one that is not Ready.
  */
-function earlySigns(pod: Pod, now: number): Finding[] {
+export function earlySigns(pod: Pod, now: number): Finding[] {
   const problems = troublesOf(pod, now, 0);
   if (problems.length > 0 || !isLiving(pod) || isProbe(pod)) return problems;
   return holds(pod, 'Ready') ? [] : trouble(pod, 'not Ready', 'is not Ready');
 }
 
 /** A recreated pod has another name, but the same owner. A DaemonSet has one pod per node. */
-function keyOf(pod: Pod): string {
+export function keyOf(pod: Pod): string {
   const workload = workloadOf(pod);
   // A workload that was broken before may get another ReplicaSet meanwhile.
   if (/^(Deployment|Rollout) /.test(workload)) return workload;

@@ -4,18 +4,29 @@ import { isAcceptedMissing } from '../workloads/accepted.js';
 import { missingOf, readServing } from '../workloads/missing.js';
 import { servesNothing, type ServedByNode } from '../workloads/served.js';
 import { skipped, symptomsText, verdict, type Check } from '../cluster/check.js';
+import { etcdOfRound } from '../cluster/etcdCheck.js';
+import type { ClusterComparison } from './comparison.js';
 
-/** The checks after a change of nodes that served this: `checks`, and that all of it is back. */
-export function afterChange(checks: readonly Check[], records: readonly ServedByNode[]): Check[] {
-  const own = checks.map((check) => (check.id === 'nodes' ? withUsableNodes(check, records) : check));
+/** The checks after a change of nodes that served this: `checks`, that all of it is back, and that the cluster is no worse. */
+export function afterChange(
+  checks: readonly Check[],
+  records: readonly ServedByNode[],
+  comparison?: ClusterComparison,
+): Check[] {
+  const own = checks.map((check) => (check.id === 'nodes' ? withUsableNodes(check, records, comparison) : check));
   return [...own, workloadsCheck(records)].map(withoutAcceptedProblems);
 }
 
-function withUsableNodes(check: Check, records: readonly ServedByNode[]): Check {
+function withUsableNodes(check: Check, records: readonly ServedByNode[], comparison?: ClusterComparison): Check {
   const run: Check['run'] = async (ctx) => {
     const result = await check.run(ctx);
     if (result.outcome === 'fail' && result.problems === undefined) return result;
-    const unusable = (await Promise.all(records.map((served) => whyUnusable(ctx.session.kubernetes, served)))).flat();
+    const unusable = (
+      await Promise.all([
+        ...records.map((served) => whyUnusable(ctx.session.kubernetes, served)),
+        comparison?.problems(ctx, etcdOfRound(ctx)) ?? [],
+      ])
+    ).flat();
     if (unusable.length === 0) return result;
     const others = result.outcome === 'fail' ? (result.problems ?? []) : [];
     return verdict([...others, ...unusable], 'all nodes Ready and usable', '');

@@ -30,6 +30,8 @@ export interface EtcdStatus {
   leader: string;
   raftIndex: number;
   raftAppliedIndex: number;
+  /** It rises with each election. */
+  raftTerm: number;
   learner: boolean;
   errors: string;
   /** Minor versions, like `3.6`: of the member's program, and of its data. etcd 3.5 does not report the second. */
@@ -298,7 +300,7 @@ export function parseService(text: string): string | undefined {
 }
 
 export function parseEtcdStatus(text: string): EtcdStatus | undefined {
-  const columns = ['MEMBER', 'LEADER', 'RAFT INDEX', 'RAFT APPLIED INDEX', 'LEARNER', 'ERRORS'];
+  const columns = ['MEMBER', 'LEADER', 'RAFT INDEX', 'RAFT TERM', 'RAFT APPLIED INDEX', 'LEARNER', 'ERRORS'];
   const [row] = parseTable(text, columns);
   if (!row) return undefined;
   const [version, storageVersion] = ['PROTOCOL', 'STORAGE'].map((column) => /^\d+\.\d+/.exec(row[column] ?? '')?.[0]);
@@ -308,6 +310,7 @@ export function parseEtcdStatus(text: string): EtcdStatus | undefined {
     leader: row['LEADER'] ?? '',
     raftIndex: Number(row['RAFT INDEX']),
     raftAppliedIndex: Number(row['RAFT APPLIED INDEX']),
+    raftTerm: Number(row['RAFT TERM']),
     learner: row['LEARNER'] === 'true',
     errors: row['ERRORS'] ?? '',
     ...(version !== undefined && { version }),

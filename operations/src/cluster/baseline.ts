@@ -7,6 +7,24 @@ import type { Finding } from '../runtime/findings/finding.js';
  */
 export type Baseline = Record<string, number>;
 
+/** The cluster before a run, for what is a problem only if it is new. Plain JSON, kept in the lease until another run begins. */
+export interface ClusterBaseline {
+  /** The last run that was responsible for it. */
+  run: string;
+  /** These two are by node. See `nodeMarks.ts`. */
+  taints: Record<string, string[]>;
+  conditions: Record<string, string[]>;
+  /** The term of etcd and the restarts of system pods, unless they are 0. Absent: the next reading sets them. */
+  counters?: Record<string, Counter> | undefined;
+  /** The system pods that had restarted already. Their restarts do not count. */
+  restarting: string[];
+  /** The nodes that the run has changed. */
+  changed: string[];
+}
+
+/** Its last value, and how far it has risen during the run without a change that explains it. */
+export type Counter = [value: number, rises: number];
+
 /** Most problems that are kept, because the size of an annotation is limited. Any further ones count as new. */
 const MOST = 500;
 

@@ -1,9 +1,9 @@
 import { type Node, talosAddress } from '../clients/kubernetesObjects.js';
 import { messageOf } from '../runtime/errors.js';
 import { apiServerProblems, vipProblems } from './apiServers.js';
-import { verdict, type Check, type CheckContext, symptom } from './check.js';
+import { verdict, type Check, type CheckContext, type CheckRound, symptom } from './check.js';
 import type { Finding } from '../runtime/findings/finding.js';
-import { readEtcd, unhealthyMembers, voters } from './etcdView.js';
+import { type EtcdView, readEtcd, unhealthyMembers, voters } from './etcdView.js';
 import { counted, ended, named } from '../runtime/words.js';
 
 export const etcdCheck: Check = {
@@ -20,11 +20,10 @@ export const etcdCheck: Check = {
 export type State = { problems: (string | Finding)[]; good: string };
 
 /** Of the etcd members and their API servers. */
-export async function etcdState(ctx: CheckContext): Promise<State> {
+export async function etcdState(ctx: CheckRound): Promise<State> {
   const { session } = ctx;
-  const waiting = await waitingControlPlanes(ctx);
-  const controlPlanes = ctx.access.controlPlanes.filter((address) => !waiting.has(address));
-  const all = await readEtcd(session.talos, controlPlanes).catch(messageOf);
+  const waiting = await ctx.view.once(waitingControlPlanes, ctx);
+  const all = await etcdOfRound(ctx).catch(messageOf);
   if (typeof all === 'string') return { problems: [all], good: '' };
   const names = [...waiting.values()];
   const view = { ...all, members: all.members.filter(({ hostname }) => !names.includes(hostname)) };
@@ -32,7 +31,7 @@ export async function etcdState(ctx: CheckContext): Promise<State> {
     ...unhealthyMembers(view),
     ...view.troubles.map((text) => symptom(text, `etcd does not answer at ${ended(text)}`)),
   ];
-  const wanted = controlPlanes.length;
+  const wanted = ctx.access.controlPlanes.length - waiting.size;
   const besides = names.length > 0 ? `Apart from ${named(names)}, ` : '';
   if (view.members.length !== wanted)
     problems.push(
@@ -46,6 +45,17 @@ export async function etcdState(ctx: CheckContext): Promise<State> {
   if (problems.length > 0) return { problems, good };
   const served = await Promise.all([apiServerProblems(session.apiServers, view), vipProblems(session.apiServers)]);
   return { problems: served.flat(), good };
+}
+
+/** Asks only the control planes that should run, once for each round. */
+export function etcdOfRound(ctx: CheckRound): Promise<EtcdView> {
+  return ctx.view.once(readRunningEtcd, ctx);
+}
+
+async function readRunningEtcd(ctx: CheckRound): Promise<EtcdView> {
+  const waiting = await ctx.view.once(waitingControlPlanes, ctx);
+  const controlPlanes = ctx.access.controlPlanes.filter((address) => !waiting.has(address));
+  return readEtcd(ctx.session.talos, controlPlanes);
 }
 
 /**

@@ -84,6 +84,11 @@ export function isHealthy({ live }: EtcdView, member: EtcdMember): boolean {
   return status !== undefined && status.errors === '' && hasLeader(status);
 }
 
+/** The highest one, because a member may lag. Undefined if none reports one. */
+export function termOf({ live }: EtcdView): number | undefined {
+  return Math.max(0, ...[...live.values()].map(({ status }) => status.raftTerm)) || undefined;
+}
+
 export function hasLeader({ leader }: EtcdStatus): boolean {
   return /[1-9a-f]/.test(leader);
 }

@@ -6,7 +6,7 @@ import { proxOps } from '../runtime/findings/remedy.js';
 import { counted, named } from '../runtime/words.js';
 
 /** Conditions that mean a problem when their status is True. */
-const PRESSURES = ['MemoryPressure', 'DiskPressure', 'PIDPressure', 'NetworkUnavailable'];
+export const PRESSURES = ['MemoryPressure', 'DiskPressure', 'PIDPressure', 'NetworkUnavailable'];
 
 export function pressuresOn(node: Node): string[] {
   return PRESSURES.filter((type) => holds(node, type));

@@ -138,6 +138,7 @@ export function acquiredLease(
   // A new node does not inherit the batch of an earlier run. A node in progress keeps it until it is restored.
   const continued = record?.inProgress.some(({ node }) => node === progress.node);
   if (!continued) delete before.batch;
+  if (before.inProgress?.length === 0 && before.baseline?.run !== asking.run) delete before.baseline;
   const taken: RolloutLease = {
     ...before,
     holder: asking.holder,

@@ -1,5 +1,5 @@
 import type { V1Taint } from '@kubernetes/client-node';
-import type { Baseline } from '../cluster/baseline.js';
+import type { Baseline, ClusterBaseline } from '../cluster/baseline.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { Lease } from '../clients/kubernetesObjects.js';
 import type { Memberships } from '../clients/proxmox/memberships.js';
@@ -10,7 +10,7 @@ import type { SeenDisk } from '../storage/dataDisk.js';
 import type { DeletedDisks } from '../systems/longhorn/objects.js';
 import type { EarlierNode } from '../workloads/earlierNodes.js';
 import type { ServedByNode } from '../workloads/served.js';
-import { LEASE, migrateLease } from '../migrations/lease.js';
+import { baselineOfNodes, LEASE, migrateLease } from '../migrations/lease.js';
 import { orUndefined } from '../runtime/errors.js';
 
 /** A holder that does not renew for this long counts as gone, measured by the observer's clock. */
@@ -116,6 +116,8 @@ export interface RolloutLease {
   host?: string;
   /** What the nodes served that this rollout has changed. It stays while the lease is free. */
   earlier?: EarlierNode[];
+  /** It stays while the lease is free, too. */
+  baseline?: ClusterBaseline;
   transitions: number;
   acquiredAt: number;
   resourceVersion?: string;
@@ -156,7 +158,7 @@ export function withNode(record: RolloutLease, node: NodeInProgress): RolloutLea
 
 /** The record when no node is in progress. */
 export function freeRecord(
-  { transitions, seconds, resourceVersion, acquiredAt, earlier }: RolloutLease,
+  { transitions, seconds, resourceVersion, acquiredAt, earlier, baseline }: RolloutLease,
   renewedAt: number,
 ): RolloutLease {
   return {
@@ -168,6 +170,7 @@ export function freeRecord(
     transitions,
     inProgress: [],
     ...(earlier && { earlier }),
+    ...(baseline && { baseline }),
     ...(resourceVersion !== undefined && { resourceVersion }),
   };
 }
@@ -194,6 +197,8 @@ export function fromLease({ spec = {}, metadata }: Lease): RolloutLease {
   const batch = parse<string[]>(annotations['prox-ops.io/batch']);
   const host = annotations['prox-ops.io/host'];
   const earlier = parse<EarlierNode[]>(annotations['prox-ops.io/earlier']);
+  const inProgress = migrateLease(first ? [first, ...others] : [], annotations['prox-ops.io/version']);
+  const baseline = parse<ClusterBaseline>(annotations['prox-ops.io/baseline']) ?? baselineOfNodes(inProgress);
   return {
     holder: spec.holderIdentity ?? '',
     run: annotations['prox-ops.io/run'] ?? '',
@@ -202,7 +207,8 @@ export function fromLease({ spec = {}, metadata }: Lease): RolloutLease {
     seconds: spec.leaseDurationSeconds ?? LEASE_SECONDS,
     transitions: spec.leaseTransitions ?? 0,
     ...(process && { process }),
-    inProgress: migrateLease(first ? [first, ...others] : [], annotations['prox-ops.io/version']),
+    inProgress,
+    ...(baseline && { baseline }),
     ...(batch && { batch }),
     ...(host && { host }),
     ...(earlier && { earlier }),
@@ -253,7 +259,8 @@ export function toLease(record: RolloutLease, namespace: string, base?: Lease): 
 }
 
 /** The first node has its own annotations. `mates` has the others. */
-function annotationsOf({ run, process, inProgress, batch, host, earlier = [] }: RolloutLease): Record<string, string> {
+function annotationsOf(record: RolloutLease): Record<string, string> {
+  const { run, process, inProgress, batch, host, earlier = [], baseline } = record;
   const [first, ...others] = inProgress;
   const values: Record<string, string> = {
     'prox-ops.io/version': String(LEASE.version),
@@ -271,6 +278,7 @@ function annotationsOf({ run, process, inProgress, batch, host, earlier = [] }: 
     ...(batch && { 'prox-ops.io/batch': JSON.stringify(batch) }),
     ...(host && { 'prox-ops.io/host': host }),
     ...(earlier.length > 0 && { 'prox-ops.io/earlier': JSON.stringify(earlier) }),
+    ...(baseline && { 'prox-ops.io/baseline': JSON.stringify(baseline) }),
   };
   for (const [key, part] of PARTS) if (first?.[part] !== undefined) values[key] = JSON.stringify(first[part]);
   return values;

@@ -8,7 +8,7 @@ import type { Processes } from '../runtime/processes/processes.js';
 import { until } from '../runtime/time/waiting.js';
 import { refusalsAbout } from '../runtime/findings/refusal.js';
 import { watching, type Step } from '../step/step.js';
-import { recordsThatFit, type EarlierNode } from '../workloads/earlierNodes.js';
+import type { EarlierNode } from '../workloads/earlierNodes.js';
 import { assertOwnCluster } from '../step/ownCluster.js';
 import { decideLease, acquiredLease, type LeaseRequest } from './leaseDecision.js';
 import {
@@ -172,9 +172,12 @@ export async function fenced<T>(step: Step, write: () => Promise<T>): Promise<T>
   return write();
 }
 
+/** What the lease keeps from one node of a run to the next. */
+type OfRun = Pick<RolloutLease, 'earlier' | 'baseline'>;
+
 /** Updates the record of the step's node in the lease. */
-export async function recordProgress(step: Step, change: Partial<NodeInProgress>): Promise<void> {
-  await updateLease(step, (record, progress) => withNode(record, { ...progress, ...change }));
+export async function recordProgress(step: Step, change: Partial<NodeInProgress>, ofRun: OfRun = {}): Promise<void> {
+  await updateLease(step, (record, progress) => withNode({ ...record, ...ofRun }, { ...progress, ...change }));
 }
 
 export async function recordEarlier(step: Step, earlier: EarlierNode[]): Promise<void> {
@@ -192,12 +195,12 @@ export async function otherMembersOut(step: Step): Promise<string[]> {
 /** Releases the lease for this node. It stays held while other members of its batch are out of service. */
 export async function releaseLease(
   step: Step,
-  earlierOf?: (record: RolloutLease, progress: NodeInProgress) => EarlierNode[],
+  ofRun?: (record: RolloutLease, progress: NodeInProgress) => OfRun,
 ): Promise<void> {
   stopRenewing(step);
   heldBefore(step).delete(renewalKey(step));
   await updateLease(step, (found, progress) => {
-    const record = earlierOf ? { ...found, earlier: recordsThatFit(earlierOf(found, progress)) } : found;
+    const record = { ...found, ...ofRun?.(found, progress) };
     const inProgress = record.inProgress.filter(({ node }) => node !== progress.node);
     return inProgress.length > 0 ? { ...record, inProgress } : freeRecord(record, step.ctx.clock.now());
   });

@@ -14,8 +14,8 @@ import { waitForVmLock } from '../vm/vmLock.js';
 import { askBeforeNode } from '../guards/beforeNode.js';
 import type { LeavingNode } from '../guards/rule.js';
 import { storageIn } from '../storageSteps/stepStorage.js';
-import { ClusterView } from '../cluster/view.js';
 import { isDrained } from '../runtime/contract/nodeChange.js';
+import { waitForSteadyCluster } from '../checks/steadyCluster.js';
 
 /** Seconds for a storage system to answer. Short, because no drain has moved its controller yet. */
 const STORAGE_ANSWERS = 10;
@@ -31,8 +31,8 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
   if (isDrained(ctx.change)) await waitForVmLock(step);
   if (lease.wasInService) await ownChecksBefore(step);
   const failedFlux = await waitForFlux(step, lease);
+  const { view, baseline } = await waitForSteadyCluster(step, lease);
 
-  const view = ClusterView.of(step);
   const leaving: LeavingNode = {
     lease,
     hasVm: await plannedVmOrFreeId(step),
@@ -45,7 +45,7 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
   await announceNextId(step);
   await prepareAbsence(step, lease.wasInService);
   await keepBaseline(step, lease, await leaving.health());
-  if (!(await recordServed(step, lease, await view.nodes()))) {
+  if (!(await recordServed(step, lease, await view.nodes(), baseline))) {
     // What it has waited for is in that baseline.
     if (lease.wasInService) await recordProgress(step, { before: {} });
     return checkBeforeDrain(step, lease);

@@ -71,6 +71,7 @@ import { refusalsAbout } from '../runtime/findings/refusal.js';
 import { aboutNode } from '../runtime/findings/subject.js';
 import { requirePermitted } from '../step/permitted.js';
 import { effectsOf } from '../runtime/contract/nodeChange.js';
+import { comparisonAfterChange } from '../checks/steadyCluster.js';
 
 const refusal = refusalsAbout('health');
 
@@ -382,7 +383,8 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   const probe = probeAfterChange(step, namePaths, { occasion: await afterBoot(step) });
   const away = await absentNodes(step);
   const context = { ...checkContextOf(step), probe, away, excused: await excusedNodes(step) };
-  const checks = afterChange(CHECKS, await expectedBack(step));
+  const comparison = await comparisonAfterChange(step);
+  const checks = afterChange(CHECKS, await expectedBack(step), comparison);
   const { watch = { seconds: runContext(step.deps.env).watch ?? 0 }, signal } = ctx;
   const options = { checks, signal, report: step.report, baseline, node: step.node.name, watch };
   const downloads = new Downloads(step, settings.healthTimeout / settings.healthTries);
@@ -394,7 +396,7 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   await fileSnapshot(step.inputs, step.ctx.clock);
   // The kubelet may have registered a deleted Node during the checks, and the record ends with the lease.
   await restoreManualMetadata(step);
-  await releaseWithRecord(step, 'healthy');
+  await releaseWithRecord(step, 'healthy', comparison?.baseline.counters);
   return { checks: `${health.passed}/${health.total}`, ...(copied > 0 && { copied: String(copied) }) };
 }
 

@@ -23,6 +23,19 @@ export function migrateLease<Node extends StoredNode>(nodes: Node[], version: st
   return version === String(LEASE.version) ? nodes : (migrate(LEASE, nodes, version).data as Node[]);
 }
 
+/** The baseline of a lease that has none. Each node in progress had a list of its taints, and nothing else was compared. */
+export function baselineOfNodes(
+  nodes: { node: string; served?: { machine?: object } }[],
+):
+  | { run: string; taints: Record<string, string[]>; conditions: Record<string, never>; restarting: []; changed: [] }
+  | undefined {
+  const taints = nodes.flatMap(({ node, served: { machine = {} } = {} }): [string, string[]][] =>
+    'taints' in machine ? [[node, machine.taints as string[]]] : [],
+  );
+  if (taints.length === 0) return undefined;
+  return { run: '', taints: Object.fromEntries(taints), conditions: {}, restarting: [], changed: [] };
+}
+
 function ofEach(edit: (node: StoredNode) => StoredNode): (nodes: StoredNode[]) => StoredNode[] {
   return (nodes) => (nodes.some((node) => edit(node) !== node) ? nodes.map(edit) : nodes);
 }

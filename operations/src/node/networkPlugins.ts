@@ -81,7 +81,7 @@ function latePlugins(
   });
 }
 
-function isNetworkPlugin(pod: Pod): boolean {
+export function isNetworkPlugin(pod: Pod): boolean {
   const installs = pod.spec?.volumes?.some(({ hostPath }) => CNI_DIRECTORY.test(hostPath?.path ?? '')) === true;
   return installs && podController(pod)?.kind === 'DaemonSet';
 }

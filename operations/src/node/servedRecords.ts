@@ -5,13 +5,14 @@ import { cordonedByUs } from '../cluster/nodes.js';
 import { usableAttachments } from './attachedLinks.js';
 import { describeUsable } from './usable.js';
 import { expectWithin, type Step } from '../step/step.js';
-import { awaitedBefore, continues, type EarlierNode } from '../workloads/earlierNodes.js';
+import { awaitedBefore, continues, type EarlierNode, recordsThatFit } from '../workloads/earlierNodes.js';
 import { missingOf, readServing } from '../workloads/missing.js';
 import { claimableOn, readSlices } from '../workloads/resourceSlices.js';
 import { servesNothing, servedBy, withoutAccepted, type ServedByNode } from '../workloads/served.js';
 import { recordEarlier, recordProgress, releaseLease, requireLease, type HeldLease } from '../lease/rolloutLease.js';
 import { podWarningEvents } from '../cluster/timeoutReasons.js';
 import { ClusterView } from '../cluster/view.js';
+import type { ClusterBaseline } from '../cluster/baseline.js';
 
 /** Milliseconds. */
 const LOOK_EVERY = 5_000;
@@ -20,15 +21,21 @@ const REMOVAL_COUNTS_FOR = 60 * 60_000;
 /**
  * Waits until what earlier nodes of this rollout served is back, then records what this node serves. The first record
  * of a node stays: a resumed run or a rollback would record the damage.
+ * @param baseline is recorded with it.
  * @returns false if it had to wait. Then nothing is recorded, and the caller's other checks are out of date.
  */
-export async function recordServed(step: Step, { record, progress }: HeldLease, nodes: Node[]): Promise<boolean> {
+export async function recordServed(
+  step: Step,
+  { record, progress }: HeldLease,
+  nodes: Node[],
+  baseline?: ClusterBaseline,
+): Promise<boolean> {
   const node = nodes.find(({ metadata }) => metadata.name === step.node.name);
   if (!node || progress.served || cordonedByUs(node)) return true;
   // Only the first member of a batch waits: after its drain, pods are on their way.
   if (record.inProgress.length === 1 && (await waitedForEarlier(step, node))) return false;
   const pods = await ClusterView.of(step).pods();
-  await recordProgress(step, { served: await readServed(step, node, pods) });
+  await recordProgress(step, { served: await readServed(step, node, pods) }, baseline && { baseline });
   return true;
 }
 
@@ -103,18 +110,29 @@ export async function expectedBack(step: Step): Promise<ServedByNode[]> {
   return [...own, ...(record.earlier ?? []).filter(({ node, due }) => due && record.batch?.includes(node))];
 }
 
-/** Releases the lease, and keeps the node's record for the next nodes. */
-export async function releaseWithRecord(step: Step, how: 'healthy' | 'removed'): Promise<void> {
+/**
+ * Releases the lease, and keeps the node's record for the next nodes.
+ * @param counters as its health gate has last read them. Without them, the next reading counts, because this change may have raised them.
+ */
+export async function releaseWithRecord(
+  step: Step,
+  how: 'healthy' | 'removed',
+  counters?: ClusterBaseline['counters'],
+): Promise<void> {
   const { runId: run, clock, whenPassed } = step.ctx;
   await whenPassed?.(() => requireLease(step));
-  await releaseLease(step, ({ earlier = [], inProgress, batch = [] }, { served }) => {
+  await releaseLease(step, ({ earlier = [], inProgress, batch = [], baseline }, { served, node }) => {
     const due = inProgress.length > 1;
     const removed = how === 'removed' && { dueUntil: clock.now() + REMOVAL_COUNTS_FOR };
     const others = earlier.map((one) => (one.due && batch.includes(one.node) ? { ...one, run, due } : one));
     const own = served && { ...served, run, due, ...removed };
     delete own?.machine;
-    return [...others, ...(own ? [own] : [])]
+    const records = [...others, ...(own ? [own] : [])]
       .map((one) => withoutAccepted(one, step.settings))
       .filter((one) => !servesNothing(one));
+    return {
+      earlier: recordsThatFit(records),
+      ...(baseline && { baseline: { ...baseline, run, counters, changed: [...baseline.changed, node] } }),
+    };
   });
 }

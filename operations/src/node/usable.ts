@@ -10,18 +10,12 @@ import { pluginStarts } from './networkPlugins.js';
 
 type CertificateRequest = KubeObject<{ username?: string }, { certificate?: string; conditions?: Condition[] }>;
 
-/** Other checks report what these stand for. The role of a node follows the stack file. */
-const OF_KUBERNETES = /^node\.kubernetes\.io\/|^node-role\.kubernetes\.io\/control-plane$/;
-/** They list the keys of the taints that the stack file asks for. */
-const OWNED_TAINTS = ['prox-ops.io/owned-taints', 'talos.dev/owned-taints'];
-
 /** What the next machine of the node is compared with. */
 export async function describeUsable(kubernetes: Kubernetes, node: Node, pods: Pod[]): Promise<UsableMachine> {
   const { name, uid = '' } = node.metadata;
   return {
     uid,
     boot: node.status?.nodeInfo?.bootID ?? '',
-    taints: taintsOf(node).map(({ id }) => id),
     plugins: pluginStarts(name, pods),
     lacksCertificate: (await openRequest(kubernetes, name)) !== undefined,
   };
@@ -33,26 +27,12 @@ export async function whyUnusable(kubernetes: Kubernetes, { node: name, machine 
   if (machine && !node)
     return [symptom(`Kubernetes no longer lists ${name}. Its kubelet registers it when it restarts`, { object: name })];
   if (!machine || !node || node.status?.nodeInfo?.bootID === machine.boot) return [];
-  const problems = taintsOf(node)
-    .filter(({ id }) => !machine.taints.includes(id))
-    .map(({ key, id }): Finding => {
-      const text = `${name} has the new taint ${id}, which keeps pods away`;
-      return symptom(text, { node: name, acceptedAs: subjectOn(name, key) });
-    });
   const request = machine.lacksCertificate ? undefined : await openRequest(kubernetes, name);
-  if (!request) return problems;
+  if (!request) return [];
   // Without `node`, because the machine of a rollback would need a certificate, too.
   const subject = subjectOn(name, 'serving-certificate');
   const text = `logs, exec and metrics fail on ${name}, because its kubelet has no serving certificate: ${stateOf(request)}`;
-  return [...problems, symptom(text, { object: subject, acceptedAs: subject })];
-}
-
-/** Those that keep pods away, and that neither Kubernetes nor the stack file has set. */
-function taintsOf({ metadata: { annotations = {} }, spec }: Node): { key: string; id: string }[] {
-  const isOwned = (key: string): boolean => OWNED_TAINTS.some((list) => annotations[list]?.includes(`"${key}"`));
-  return (spec?.taints ?? [])
-    .filter(({ key, effect }) => effect !== 'PreferNoSchedule' && !OF_KUBERNETES.test(key) && !isOwned(key))
-    .map(({ key, effect }) => ({ key, id: `${key}:${effect}` }));
+  return [symptom(text, { object: subject, acceptedAs: subject })];
 }
 
 /** The kubelet's newest request for a serving certificate, unless it is issued. By default a kubelet signs its own. */

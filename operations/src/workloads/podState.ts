@@ -54,6 +54,10 @@ export function hasJustCrashed(pod: Pod, now: number): boolean {
   return containersOf(pod).some((container) => sinceCrash(container, now) < RUNS_FOR);
 }
 
+export function hasCrashedLately(pod: Pod, now: number): boolean {
+  return containersOf(pod).some((container) => sinceCrash(container, now) < KUBELET_FORGETS);
+}
+
 /** A container in a crash loop may run for minutes each time, for example until its memory is full. It must outlast that by far. */
 function timeToRecover({ state, lastState }: ContainerStatus): number {
   const { startedAt, finishedAt } = lastState?.terminated ?? {};

@@ -38,8 +38,6 @@ export interface UsableMachine {
   /** The uid of its Node object. */
   uid: string;
   boot: string;
-  /** KEY:EFFECT */
-  taints: string[];
   /** See `pluginStarts`. */
   plugins: Record<string, string>;
   /** No one had issued the serving certificate that its kubelet asked for. */

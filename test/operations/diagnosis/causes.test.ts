@@ -8,7 +8,7 @@ import type { PreflightRequest } from '../../../operations/src/preflight/request
 import { valueOf } from '../../../operations/src/runtime/read';
 import { manualChange } from '../../../driver/plan/drift/manualChange';
 
-const ETCD = { id: 'a1', leader: 'a1', raftIndex: 1, raftAppliedIndex: 1, learner: false, errors: '' };
+const ETCD = { id: 'a1', leader: 'a1', raftIndex: 1, raftAppliedIndex: 1, raftTerm: 2, learner: false, errors: '' };
 const NAMES = ['c1', 'w1', 'w2'];
 
 /** Each node has its own host. @param conditions those that are true, by node. Default: Ready. */
@@ -103,8 +103,18 @@ describe('the size of etcd', () => {
   it('is read from the table of talosctl', () => {
     const row = (...cells: string[]) => cells.map((cell) => cell.padEnd(22)).join('');
     const table = [
-      row('MEMBER', 'DB SIZE', 'IN USE', 'LEADER', 'RAFT INDEX', 'RAFT APPLIED INDEX', 'LEARNER', 'ERRORS'),
-      row('a1', '2.1 GB', '210 MB (9.78%)', 'a1', '1', '1', 'false', ''),
+      row(
+        'MEMBER',
+        'DB SIZE',
+        'IN USE',
+        'LEADER',
+        'RAFT INDEX',
+        'RAFT TERM',
+        'RAFT APPLIED INDEX',
+        'LEARNER',
+        'ERRORS',
+      ),
+      row('a1', '2.1 GB', '210 MB (9.78%)', 'a1', '1', '2', '1', 'false', ''),
     ].join('\n');
     assert.deepEqual(parseEtcdStatus(table), { ...ETCD, size: 2.1e9, used: 2.1e8 });
   });

@@ -32,6 +32,7 @@ const NOT_ASKED_BEFORE_A_NODE = [
   'drained host',
   'unreachable systems',
   'held lease',
+  'pod network and control plane',
   'services of earlier nodes',
   "the owner's checks",
   'drain that never ends',

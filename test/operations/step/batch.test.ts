@@ -294,6 +294,9 @@ describe('a batch, step by step', () => {
     await drainWorker('w2');
     for (const node of BATCH) await restore(node);
     assert.equal(world.lease()?.spec['holderIdentity'], '');
-    assert.deepEqual(Object.keys(world.lease()?.metadata.annotations ?? {}), ['prox-ops.io/version']);
+    assert.deepEqual(Object.keys(world.lease()?.metadata.annotations ?? {}), [
+      'prox-ops.io/version',
+      'prox-ops.io/baseline',
+    ]);
   });
 });

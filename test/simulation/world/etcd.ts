@@ -32,6 +32,9 @@ export class Etcd {
   /** Addresses of the members that have stopped under the present leader. It knows what they had confirmed. */
   private readonly remembered = new Set<string>();
   private count = 1;
+  /** A test raises it for an election that no change of a member causes. */
+  term = 2;
+  private leader: string | undefined;
 
   constructor(
     private readonly clock: VirtualClock,
@@ -113,7 +116,17 @@ export class Etcd {
   status(address: string): EtcdStatus {
     const { id, learner } = this.at(address);
     const leader = this.hasQuorum() ? (this.live().find((member) => !member.learner)?.id ?? '0') : '0';
-    return { id, leader, learner, raftIndex: RAFT_INDEX, raftAppliedIndex: RAFT_INDEX, errors: '' };
+    if (leader !== '0' && leader !== (this.leader ?? leader)) this.term += 1;
+    this.leader = leader;
+    return {
+      id,
+      leader,
+      learner,
+      raftIndex: RAFT_INDEX,
+      raftAppliedIndex: RAFT_INDEX,
+      raftTerm: this.term,
+      errors: '',
+    };
   }
 
   /** Talos also deletes the member's data. */

@@ -10,6 +10,7 @@ import { evacuationFindings, storageWarnings } from '../../preflight/rules/stora
 import { leavesService, waitsForCluster } from '../../runtime/contract/nodeChange.js';
 import { checkCluster, checkNextBoot } from '../checkCluster.js';
 import { ifInService, ONE_BY_ONE, ONLY_WARNS, type Rules, withApi, withCluster } from '../rule.js';
+import { essentialPodFindings } from '../../preflight/rules/cluster/essentialPods.js';
 
 const BY_THE_LEASE = { never: 'Each step takes the lease, which refuses it.' };
 
@@ -62,6 +63,14 @@ export const CLUSTER_RULES = {
       etcd ? toleranceFindings(etcd, changes) : noSnapshotFindings(changes),
     ),
     beforeNode: ONLY_WARNS,
+  },
+  'pod network and control plane': {
+    concerns: 'every run',
+    passedBy: ['up', 'unfinished run'],
+    beforeRun: withApi((request, state, { snapshot, facts }) =>
+      essentialPodFindings(request, state, { now: snapshot.at, causes: facts.causes }),
+    ),
+    beforeNode: { never: 'The first step waits for them.' },
   },
   'services of earlier nodes': {
     concerns: waitsForCluster,

@@ -1,5 +1,5 @@
 import { baselineOf, type Baseline } from '../../cluster/baseline.js';
-import { type Check, type CheckContext, type CheckResult, verdict } from '../../cluster/check.js';
+import { type Check, type CheckContext, type CheckResult, newRound, verdict } from '../../cluster/check.js';
 import { probeAfterChange, workingNamePaths } from '../../checks/outsideNames.js';
 import { ownChecks } from '../../checks/own/ownChecks.js';
 import { ownChecksAfter } from '../../checks/own/steps.js';
@@ -21,7 +21,9 @@ import { readNode } from '../../node/cordon.js';
 import { readServed } from '../../node/servedRecords.js';
 import type { Watch } from '../../runtime/contract/contract.js';
 import type { Step } from '../../step/step.js';
-import { ClusterView } from '../../cluster/view.js';
+import { ClusterComparison } from '../../checks/comparison.js';
+import { changeOfStep } from '../../checks/steadyCluster.js';
+import { howToAccept } from '../../runtime/findings/remedy.js';
 
 /**
  * The health gate of a node that is not drained. Nothing that is wrong beforehand blocks such a change, because the change
@@ -41,11 +43,13 @@ export class ClusterChecks {
     const { settings, deps } = step;
     const context = contextOf(step, pullsImage);
     const before = CHECKS.map((check) => (check === podsCheck ? podsBeforeCheck : check));
-    const [health, own, node, pods] = await Promise.all([
+    const round = newRound(context);
+    const [health, own, node, pods, comparison] = await Promise.all([
       confirmedChecks(context, before),
       confirmedChecks(context, ownChecks(settings, { env: deps.env, node: step.node.name })),
       readNode(step),
-      ClusterView.of(step).pods(),
+      round.view.pods(),
+      ClusterComparison.fromNow(round, step.ctx.runId, changeOfStep(step)),
     ]);
     // A check that ends with an error could not show a new problem. One without an answer has shown nothing, so it must pass.
     const usable = CHECKS.flatMap((check, index) => {
@@ -61,7 +65,13 @@ export class ClusterChecks {
     const served = node ? [await readServed(step, node, pods)] : [];
     const checks = usable.map(({ check }) => check);
     const namePaths = await workingNamePaths(step);
-    return new ClusterChecks(afterChange(checks, served), baselineOf(usable), own.ok, pullsImage, namePaths);
+    return new ClusterChecks(
+      afterChange(checks, served, comparison),
+      baselineOf(usable),
+      own.ok,
+      pullsImage,
+      namePaths,
+    );
   }
 
   /** @throws Error with the checks that fail. */
@@ -70,10 +80,18 @@ export class ClusterChecks {
     const options = { checks, baseline, signal: step.ctx.signal, report: step.report, node: step.node.name, watch };
     const context = contextOf(step, this.pullsImage, this.namePaths);
     const health = await awaitLastingHealth(context, { ...options, write: (act) => fenced(step, act) });
-    if (!health.ok) throw new Error(`The cluster is not healthy. ${healthText(health)}`);
+    if (!health.ok) throw new Error(`The cluster is not healthy. ${healthText(health)}${wayPastNodesCheck(health)}`);
     step.report(passedText(health));
     if (this.hasOwnChecks) await ownChecksAfter(step);
   }
+}
+
+/** etcd may have kept electing before, and then the new settings may be the cure. No reading before the change shows that. */
+function wayPastNodesCheck({ checks }: HealthReport): string {
+  const { result } = checks.find(({ id }) => id === 'nodes') ?? {};
+  const subjects =
+    result?.outcome === 'fail' ? (result.problems ?? []).flatMap(({ acceptedAs }) => acceptedAs ?? []) : [];
+  return subjects.length > 0 ? `\nIf the new settings are not the cause: ${howToAccept(subjects)}` : '';
 }
 
 function contextOf(step: Step, pullsImage: boolean, namePaths?: NamePath[]): CheckContext {

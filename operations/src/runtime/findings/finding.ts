@@ -84,6 +84,8 @@ interface Waiting {
   pod?: { namespace: string; name: string; uid?: string };
   /** It comes and goes, like the pod of a CronJob, so no baseline shows whether it is new. It stops no rollout. */
   occasional?: true;
+  /** It is about a pod of the pod network or the control plane, on a node that works. */
+  essential?: true;
   /** Storage that copies data: it only needs time. */
   recovering?: true;
   /** Its controller tries again `at` this time, in milliseconds since the epoch. `ask` returns false if that is forbidden. */

@@ -129,6 +129,7 @@ describe('orphans: an etcd member that is not in the stack file', () => {
     leader: 'a',
     raftIndex: 1,
     raftAppliedIndex: 1,
+    raftTerm: 2,
     learner: false,
     errors: '',
   });

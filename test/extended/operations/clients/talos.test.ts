@@ -258,6 +258,7 @@ describe('talosctl client', () => {
         leader: 'c2bd1d1e7d7b9a01',
         raftIndex: 1234,
         raftAppliedIndex: 1230,
+        raftTerm: 2,
         learner: false,
         errors: 'NOSPACE, CORRUPT',
         size: 2_000_000,

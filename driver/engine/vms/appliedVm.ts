@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { propertyWith } from '@prox-ops/operations/vmOptions/optionTable';
 import { vmDifferences } from '@prox-ops/operations/vmOptions/vmDifferences';
-import { OWN_DESCRIPTION, plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
+import { OWN_DESCRIPTION, plannedOptions, type VmOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import { listOf, mapping, valueAt, type Mapping } from '../../../config/reading/values';
 import { plain, type StateEntry } from '../state/deployment';
 import { NODE_READY_TYPE, type StackState, type StateResource, VM_TYPE } from '../state/state';
@@ -76,15 +76,15 @@ export function withApplied(entry: StateEntry, inputs: Mapping): StateEntry {
 }
 
 /** Differences that are not reported, because they mean nothing to an existing VM. The provider would restart it for them. */
-const UNREPORTED: Record<string, (vm: Mapping) => unknown> = {
-  initialization: (vm) => [
-    Object.entries(plannedOptions(vm)).filter(([option]) => option.startsWith('ipconfig')),
+const UNREPORTED: Record<string, (vm: Mapping, options: VmOptions) => unknown> = {
+  initialization: (vm, options) => [
+    Object.entries(options).filter(([option]) => option.startsWith('ipconfig')),
     listOf(valueAt(vm, ['initialization', 'dns', 'servers'])),
     valueAt(vm, ['initialization', 'dns', 'domain']) || '',
   ],
   // The provider reads no block from a VM that lacks the option, but its inputs always have one.
-  agent: (vm) => [vm['agent'] === undefined, plannedOptions(vm)['agent'] ?? {}],
-  serialDevices: (vm) => plannedOptions(vm)['serial0'],
+  agent: (vm, options) => [vm['agent'] === undefined, options['agent'] ?? {}],
+  serialDevices: (_, options) => options['serial0'],
   // The provider reads the default type as none.
   machine: (vm) => vm['machine'] === 'pc',
 };
@@ -92,12 +92,11 @@ const UNREPORTED: Record<string, (vm: Mapping) => unknown> = {
 /** The properties in which a VM that the provider has read is not what an update has made it. */
 export function changedProperties(read: Mapping, applied: Mapping): string[] {
   if (isDeepStrictEqual(read, applied)) return [];
-  const differences = vmDifferences(plannedOptions(read), plannedOptions(applied)).filter(
-    ({ isManualChange }) => isManualChange,
-  );
+  const [ofRead, ofApplied] = [plannedOptions(read), plannedOptions(applied)];
+  const differences = vmDifferences(ofRead, ofApplied).filter(({ isManualChange }) => isManualChange);
   const properties = differences.flatMap(({ option }) => propertyWith(option) ?? []);
   const unreported = Object.entries(UNREPORTED).flatMap(([key, of]) =>
-    isDeepStrictEqual(of(read), of(applied)) ? [] : key,
+    isDeepStrictEqual(of(read, ofRead), of(applied, ofApplied)) ? [] : key,
   );
   return [...new Set([...properties, ...unreported, ...(hasOtherVolume(read, applied) ? ['disks'] : [])])];
 }

@@ -121,7 +121,7 @@ export function plannedOptions(args: object): VmOptions {
       const option = String(namedSlot ?? kind.replace(/N$/, String(index)));
       // The provider adds such a block to the inputs of a VM that lacks the device.
       if (isDevice(option) && given['enabled'] === false) continue;
-      const values = { ...given, ...speedLimitsIn(given) } as Block;
+      const values = given['speed'] ? ({ ...given, ...speedLimitsIn(given) } as Block) : given;
       const texts: Parts = {};
       for (const [part, { argument, sent = '' }] of parts)
         if (argument !== slot) texts[part] = textOf(values[argument] ?? sent);

@@ -52,6 +52,26 @@ function leaves(value: unknown, path: string[], macs: string[]): [string, unknow
   return Object.entries(value ?? {}).flatMap(([key, inner]) => leaves(inner, [...path, key], macs));
 }
 
+/** The plan names a setting by its place in the main document, also if the machine has it in a document of Talos 1.14. */
+const IN_MAIN_DOCUMENT = {
+  'SysctlConfig.params': 'machine.sysctls',
+  'UnattendedInstallConfig.installer.image': 'machine.install.image',
+  'KubeletConfig.image': 'machine.kubelet.image',
+  'KubeAPIServerConfig.image': 'cluster.apiServer.image',
+  'KubeControllerManagerConfig.image': 'cluster.controllerManager.image',
+  'KubeSchedulerConfig.image': 'cluster.scheduler.image',
+  'KubeProxyConfig.image': 'cluster.proxy.image',
+};
+
+function settingsIn(document: { kind?: string }, macs: string[]): [string, unknown][] {
+  const moved = Object.entries(IN_MAIN_DOCUMENT).find(([place]) => place.startsWith(`${document.kind}.`));
+  const all = leaves(document, document.kind ? [document.kind] : [], macs);
+  if (!moved) return all;
+  return all
+    .filter(([key]) => !/^\w+\.(apiVersion|kind)$/.test(key))
+    .map(([key, value]) => [key.replace(...moved), value]);
+}
+
 function settingsOf(machine: Machine): Map<string, unknown> {
   const macs = [0, 1, 2].flatMap(
     (slot) => /(\w\w:){5}\w\w/.exec(machine.vm[`net${slot}`] ?? '')?.[0].toLowerCase() ?? [],
@@ -62,7 +82,7 @@ function settingsOf(machine: Machine): Map<string, unknown> {
     // The default of Talos, which one configuration spells out and the other one does not.
     ['cluster.network.cni.name', 'flannel'],
     ...vmSettings(machine),
-    ...documents.flatMap((one) => leaves(one, one.kind ? [one.kind] : [], macs)),
+    ...documents.flatMap((one) => settingsIn(one, macs)),
   ]);
 }
 

@@ -79,7 +79,8 @@ export class Cluster extends pulumi.ComponentResource {
     if (Object.keys(run).length === 0 && !hasMocks()) refuseDirectUpdate(config);
     const plan = withRunChoices(planCluster(config), run);
     super('prox-ops:cluster:Cluster', config.cluster.name, {}, opts);
-    const ofRun = { plan: narrowToTargets(plan, run.onlyNodes), beforeKubernetes: run.beforeKubernetes };
+    const { onlyNodes, beforeKubernetes } = run.scope ?? {};
+    const ofRun = { plan: narrowToTargets(plan, onlyNodes), beforeKubernetes };
     const planned = (this.planned = new PlannedCluster({ ...loaded, ...ofRun }, { parent: this }));
     this.registerOutputs({ ...VERSION_OUTPUTS });
     this.kubeconfig = planned.kubeconfig;

@@ -1,5 +1,5 @@
 import { availableParallelism } from 'node:os';
-import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
+import { isPlanOnly } from '@prox-ops/operations/runtime/contract/runContext';
 import { shellWord } from '@prox-ops/operations/runtime/shellWord';
 import { local } from '@pulumi/command';
 import * as pulumi from '@pulumi/pulumi';
@@ -124,7 +124,7 @@ const runInTurn = limitAsync(local.run, availableParallelism());
  * `cloud` because the nodes use the nocloud platform.
  */
 async function validate(text: string, parent: pulumi.Resource): Promise<void> {
-  if (pulumi.runtime.isDryRun() && runContext().planOnly !== true) return;
+  if (pulumi.runtime.isDryRun() && !isPlanOnly()) return;
   // The pipe is needed because standard input is a socket, and talosctl cannot open /dev/stdin on one.
   const command = `cat | ${shellWord(process.env.PROX_OPS_TALOSCTL || 'talosctl')} validate --mode cloud --config /dev/stdin`;
   await runInTurn({ command, stdin: text, logging: 'none' }, { parent });

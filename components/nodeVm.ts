@@ -120,8 +120,8 @@ export function tagsWithOwnership(
 }
 
 /** A run leaves the tags of a VM alone until it has given proof for its ownership tag. A new VM gets them. */
-export function ignoredTags(vmId: number, { unmarked = [] }: RunContext = runContext()): string[] {
-  return unmarked.includes(vmId) ? ['tags'] : [];
+export function ignoredTags(vmId: number, { found }: RunContext = runContext()): string[] {
+  return found?.unmarked?.includes(vmId) ? ['tags'] : [];
 }
 
 /** What the deletion check needs to know about a node's VM. */

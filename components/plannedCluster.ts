@@ -108,7 +108,11 @@ export class PlannedCluster {
     if (!hasProxmox(config)) return undefined as never;
     return new proxmox.Provider(
       'proxmox',
-      { endpoint: runContext().proxmoxStandIn ?? config.proxmox.endpoint, apiToken: proxmoxToken, insecure: false },
+      {
+        endpoint: runContext().instead?.proxmoxStandIn ?? config.proxmox.endpoint,
+        apiToken: proxmoxToken,
+        insecure: false,
+      },
       this.below,
     );
   }
@@ -134,7 +138,9 @@ export class PlannedCluster {
   private startKubernetes(name: string): Running {
     const { config, plan } = this.args;
     const firstBuild = wantsAddOns(plan) ? new FirstBuild() : undefined;
-    const awaited = (runContext().beforeBootstrap ?? []).flatMap((node) => this.talosNodes.get(node)?.configured ?? []);
+    const awaited = (runContext().scope?.beforeBootstrap ?? []).flatMap(
+      (node) => this.talosNodes.get(node)?.configured ?? [],
+    );
     const asked = { first: targetOf(plan.first), controlPlanes: plan.controlPlanes.map(targetOf) };
     const guard = etcdGuard(asked, this.shared.access, forThisRun(config).rollout.nodeReadyTimeout, () =>
       refuseUnfinishedRebuild(pulumi.getRootDirectory(), pulumi.getStack()),

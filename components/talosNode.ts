@@ -68,7 +68,7 @@ export class TalosNode extends pulumi.ComponentResource {
     super('prox-ops:node:TalosNode', args.node.name, {}, opts);
     const rendered = machineConfiguration(args, this);
     this.machine = withoutNewPlaceholders(args.config, args.node, rendered, args.secrets.talosconfig);
-    const { ownedDisks = [] } = nodeInRun(args.node.name);
+    const { ownedDisks = [] } = nodeInRun(args.node.name).found ?? {};
     this.volumes = args.node.dataDisks.map((disk) => {
       const { volume } = this.createDataDisk(disk);
       return ownedDisks.includes(keyOf(disk)) ? volume.apply(() => '') : volume;

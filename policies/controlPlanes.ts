@@ -27,7 +27,7 @@ export const controlPlanesOnDifferentHosts = stackPolicy(
   ({ stack, report }) => {
     const controlPlanes = nodeVms(stack).filter(isControlPlane);
     const byHost = Map.groupBy(controlPlanes, plannedHost);
-    const { removedHosts = [] } = runContext();
+    const { removedHosts = [] } = runContext().found ?? {};
     const hosts = stackFacts()?.proxmox.hosts.filter(({ name }) => !removedHosts.includes(name)).length ?? byHost.size;
     const most = controlPlanesPerHost(controlPlanes.length, hosts);
     for (const [host, vms] of byHost) {

@@ -30,7 +30,7 @@ export class FirstBuild {
   constructor() {
     this.isNow = new Promise((resolve) => (this.settle = resolve));
     const note = async (): Promise<void> => {
-      this.settle(runContext().restoresEtcd !== true);
+      this.settle(runContext().scope?.restoresEtcd !== true);
       // If this update fails later, the next one must know what is left to do.
       await Promise.race([Promise.all(this.stored), setTimeout(MARKS_WITHIN, undefined, { ref: false })]);
     };

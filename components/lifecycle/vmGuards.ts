@@ -12,7 +12,7 @@ import type * as VmGuard from '@prox-ops/operations/vm/vmGuard';
 import type { GuardedVm, ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
 import { HOOK_PROGRESS } from '@prox-ops/operations/runtime/contract/progress';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
-import { runContext } from '@prox-ops/operations/runtime/contract/runContext';
+import { runContext, isPlanOnly } from '@prox-ops/operations/runtime/contract/runContext';
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
 import { speedLimitsIn } from '@prox-ops/operations/vmOptions/vmOptions';
 import * as pulumi from '@pulumi/pulumi';
@@ -59,7 +59,7 @@ export function vmGuards(
           return prepareCreation(proxmox, vm);
         case 'plan':
           // It reports missing parts of the host itself, as blockers.
-          if (runContext().acceptUsedIds !== true) await previewId(proxmox, vm);
+          if (runContext().preview?.acceptUsedIds !== true) await previewId(proxmox, vm);
           return;
         case 'preview':
           return previewCreation(proxmox, vm, () => warningFor(proxmox, newInputs));
@@ -83,7 +83,7 @@ export function vmGuards(
     ({ name, oldInputs, newInputs }: HookArgs) => {
       const old = guardedVm(oldInputs, name);
       // A rollout replaces the VM for a smaller system disk.
-      assertDisksGrow(runContext().planOnly ? { ...old, disks: old.disks.slice(1) } : old, guardedVm(newInputs, name));
+      assertDisksGrow(isPlanOnly() ? { ...old, disks: old.disks.slice(1) } : old, guardedVm(newInputs, name));
     },
     { onDryRun: true },
   );
@@ -119,7 +119,7 @@ export function vmGuards(
 /** Why the engine runs a hook. `plan` is the preview from which a rollout makes its plan, and `preview` any other one. */
 function occasion(): 'update' | 'plan' | 'preview' {
   if (!pulumi.runtime.isDryRun()) return 'update';
-  return runContext().planOnly === true ? 'plan' : 'preview';
+  return isPlanOnly() ? 'plan' : 'preview';
 }
 
 /** @throws if Proxmox could not create the VM, or would give it the id or the disks of another guest. */
@@ -138,7 +138,7 @@ async function previewCreation(
   vm: GuardedVm,
   findWarning: () => Promise<string | undefined>,
 ): Promise<void> {
-  if (runContext().acceptUsedIds !== true) {
+  if (runContext().preview?.acceptUsedIds !== true) {
     if ((await previewId(access, vm)) === 'unknown') return;
     const warning = await findWarning().catch(() => undefined);
     if (warning !== undefined) await pulumi.log.warn(warning);
@@ -231,7 +231,7 @@ function assertDisksGrow({ name, node = name, disks }: GuardedVm, wanted: Guarde
 export function diskGuard(node: string, refusal: string): pulumi.ResourceHook {
   const refuse = (): void => {
     // `adopt` previews each VM before it imports it.
-    const isAllowed = { update: false, plan: true, preview: runContext().acceptUsedIds === true }[occasion()];
+    const isAllowed = { update: false, plan: true, preview: runContext().preview?.acceptUsedIds === true }[occasion()];
     if (!isAllowed) throw new Error(refusal);
   };
   return resourceHook(`${node}-has-disk-image`, refuse, { onDryRun: true });

@@ -34,7 +34,7 @@ export function forgetKeptFile(path: string): void {
 }
 
 function placeOfCopy(path: string): string | undefined {
-  const { keptFiles } = runContext();
+  const { keptFiles } = runContext().instead ?? {};
   if (keptFiles === undefined) return undefined;
   const folder = createHash('sha256').update(realFolder(dirname(resolve(path))));
   return join(keptFiles, `${folder.digest('hex').slice(0, 16)}-${basename(path)}`);

@@ -13,7 +13,7 @@ const SOURCES = ['index.ts', 'components', 'config'];
  */
 export function oldBuild(root: string): string | undefined {
   // The run has planned with this build, and must be able to finish its node.
-  if (runContext().isHeldToPlan) return undefined;
+  if (runContext().update?.isHeldToPlan) return undefined;
   const built = changedAt(join(root, 'build/tsconfig.product.tsbuildinfo'));
   const newer = SOURCES.flatMap((path) => files(root, path)).find((path) => changedAt(join(root, path)) > built);
   if (newer === undefined) return undefined;

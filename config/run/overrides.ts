@@ -1,4 +1,4 @@
-import { runContext, type RunContext } from '@prox-ops/operations/runtime/contract/runContext';
+import { runContext, type RunContext, type PartOfRun } from '@prox-ops/operations/runtime/contract/runContext';
 import { asClones } from '../machines/platform';
 import type { StackConfig } from '../schema';
 import { ConfigError, Problem } from '../problem';
@@ -6,16 +6,16 @@ import { validate } from '../validate';
 
 /** Sections that a run may override: they define how nodes are replaced, not the nodes. */
 export const SETTABLE = ['rollout', 'linstor'] as const;
-export type SettingOverrides = NonNullable<RunContext['overrides']>;
+export type SettingOverrides = NonNullable<PartOfRun<'instead'>['overrides']>;
 
 /**
  * The stack file's configuration, as this run changes it. It has no settings of `--set`: whatever the program builds from
  * it is stored or created in the cluster, and would outlast the run. @throws ConfigError
  */
 export function inRun(config: StackConfig, run: RunContext): StackConfig {
-  const { importSecrets } = run;
+  const { importSecrets } = run.instead ?? {};
   const cloned = Object.entries(run.nodes ?? {}).flatMap(([name, own]) =>
-    own.isReplaced || own.keepsNothing ? name : [],
+    own.change?.action === 'replace' || own.keepsNothing ? name : [],
   );
   const changed = asClones(withSlots(config, run), cloned);
   return importSecrets === undefined ? changed : { ...changed, talos: { ...changed.talos, importSecrets } };
@@ -23,7 +23,7 @@ export function inRun(config: StackConfig, run: RunContext): StackConfig {
 
 /** With the settings of `--set`, for hooks and policies. Steps get them from the driver. @throws ConfigError */
 export function forThisRun(config: StackConfig): StackConfig {
-  const known = forRuns.get(config) ?? withOverrides(config, runContext().overrides);
+  const known = forRuns.get(config) ?? withOverrides(config, runContext().instead?.overrides);
   forRuns.set(config, known);
   return known;
 }
@@ -60,7 +60,7 @@ function overridden(section: Record<string, unknown>, given: Record<string, unkn
  * Overrides the release slot of single nodes. `releases` has what these slots have instead.
  * @throws ConfigError for an unknown node or an empty slot.
  */
-export function withSlots(config: StackConfig, run: Pick<RunContext, 'nodes' | 'releases'>): StackConfig {
+export function withSlots(config: StackConfig, run: Pick<RunContext, 'nodes' | 'instead'>): StackConfig {
   const slots = Object.entries(run.nodes ?? {}).flatMap(([name, { slot }]) => (slot ? [[name, slot] as const] : []));
   if (slots.length === 0) return config;
   const nodes = { ...config.nodes };
@@ -71,7 +71,7 @@ export function withSlots(config: StackConfig, run: Pick<RunContext, 'nodes' | '
       throw new ConfigError([new Problem(['nodes', name], 'a node, because this run changes it', 'none', sentence)]);
     nodes[name] = { ...node, release };
   }
-  return validate({ ...config, nodes, releases: { ...config.releases, ...run.releases } }, undefined, {
+  return validate({ ...config, nodes, releases: { ...config.releases, ...run.instead?.releases } }, undefined, {
     decrypted: true,
   });
 }

@@ -66,7 +66,10 @@ const KEEPS_FILES =
 function announce(command: Command): void {
   const name = pathOf(command);
   const keptFiles = KEEPS_FILES.test(name) ? mkdtempSync(join(tmpdir(), 'files-')) : undefined;
-  Object.assign(process.env, runEnvironment({ command: runningCommandOf(name, command.opts()), keptFiles }));
+  Object.assign(
+    process.env,
+    runEnvironment({ command: runningCommandOf(name, command.opts()), instead: { keptFiles } }),
+  );
 }
 
 /** Prints the error that ends a command, or sends it to the calling script, and sets the exit code. */

@@ -1,5 +1,5 @@
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract/contract';
-import type { RunContext } from '@prox-ops/operations/runtime/contract/runContext';
+import type { RunContext, NodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { named } from '@prox-ops/operations/runtime/words';
 import type { EngineEvent, Stack } from '@pulumi/pulumi/automation';
@@ -56,8 +56,13 @@ async function recordAsDescribed(
   const { adopted } = config;
   const propertiesOf = (name: string): string[] => [...(adopted.nodes[name]?.keep ?? []), 'description'];
   // With the releases that they run, whichever the stack file has.
-  const nodes = Object.fromEntries(names.map((name) => [name, { inPlace: { release: releaseInState(state, name)! } }]));
-  const run = { planOnly: true, nodes };
+  const nodes = Object.fromEntries(
+    names.map((name): [string, NodeInRun] => [
+      name,
+      { change: { action: 'apply', kept: { release: releaseInState(state, name)! } } },
+    ]),
+  );
+  const run = { preview: { planOnly: true }, nodes };
   const edit = (change: (entry: StateEntry) => StateEntry): Promise<void> =>
     changeEntries(stack, options, (resources) => resources.map(change));
   // The volume of each data disk that prox-ops has made for an earlier state is recorded first.

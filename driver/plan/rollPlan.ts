@@ -194,7 +194,7 @@ export async function planRoll(
         await withoutPromisedVolumes(stack, state),
         await withUnrecordedMigrations(stack, state),
         run,
-        { planOnly: true },
+        { preview: { planOnly: true } },
       ),
       onEvent: (event) => {
         changes.add(event);

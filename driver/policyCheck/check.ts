@@ -57,7 +57,7 @@ export async function checkStack(
     await preview(stack, {
       policyPacks: packs,
       // Allows a preview that replaces several nodes: a policy reports that.
-      run: { planOnly: true },
+      run: { preview: { planOnly: true } },
       onEvent: (event) => {
         changes.add(event);
         collector.add(event);

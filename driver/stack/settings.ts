@@ -40,14 +40,11 @@ export function settingsFrom(given: string[]): SettingOverrides {
 
 /** Overrides settings for this run: in all of its updates, and in what `stackConfig` returns. */
 export function overrideSettings(stack: Pick<StackPlace, 'workspace'>, overrides: SettingOverrides): void {
-  addToContext(stack, { overrides });
+  addToContext(stack, { instead: { overrides } });
 }
 
 /** The same for the release slots of single nodes. */
-export function overrideSlots(
-  stack: Pick<StackPlace, 'workspace'>,
-  kept: Pick<RunContext, 'nodes' | 'releases'>,
-): void {
+export function overrideSlots(stack: Pick<StackPlace, 'workspace'>, kept: Pick<RunContext, 'nodes' | 'instead'>): void {
   addToContext(stack, kept);
 }
 

@@ -99,7 +99,7 @@ export const filePorts = portsOr({ readStackFile, writeIfValid });
 export async function stackConfig(stack: StackPlace, reading: Reading = { runsSops: true }): Promise<StackConfig> {
   const config = await filePorts(stack).readStackFile(stackFileOf(stack), reading);
   const run = runContext(stack.workspace.envVars);
-  return orFail(ConfigError, () => withSlots(withOverrides(config, run.overrides), run), '--set: ');
+  return orFail(ConfigError, () => withSlots(withOverrides(config, run.instead?.overrides), run), '--set: ');
 }
 
 export function stackFileOf(stack: StackPlace): string {

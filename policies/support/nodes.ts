@@ -58,7 +58,7 @@ export function nodeVms(stack: StackValidationArgs): Vm[] {
 
 /** The host that the stack file gives a VM. A rollout must not be refused because Proxmox has migrated it. */
 export function plannedHost({ name, props: { nodeName = '' } }: Vm): string {
-  const { host, home = nodeName } = nodeInRun(name).migrated ?? {};
+  const { host, home = nodeName } = nodeInRun(name).found?.migrated ?? {};
   return host === nodeName && stackFacts()?.nodes[name]?.host === home ? home : nodeName;
 }
 

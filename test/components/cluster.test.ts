@@ -289,7 +289,7 @@ describe('the resources of the production cluster', () => {
       const marked = await Recording.of(
         config,
         withRunChoices(planCluster(config), {
-          nodes: { 'k8s-work-1': { isUpgraded: true }, 'k8s-work-2': { isUpgraded: true } },
+          nodes: { 'k8s-work-1': { change: { action: 'upgrade' } }, 'k8s-work-2': { change: { action: 'upgrade' } } },
         }),
       );
       const pathsOf = (name: string) => marked.get(`${name}-vm`).opts.replaceOnChanges ?? [];

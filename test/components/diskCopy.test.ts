@@ -8,7 +8,9 @@ describe('the components of a node', () => {
     const config = configuration();
     const marked = await Recording.of(
       config,
-      withRunChoices(planCluster(config), { nodes: { 'k8s-work-1': { hasCopiedDisk: true } } }),
+      withRunChoices(planCluster(config), {
+        nodes: { 'k8s-work-1': { change: { action: 'replace', isRequested: false, systemDisk: 'copied' } } },
+      }),
     );
     const facts = (name: string): unknown[] => {
       const { inputs, opts } = marked.get(name);

@@ -10,7 +10,7 @@ describe('the hooks of a running node', () => {
   before(async () => {
     // A program that starts without a run's context takes itself for a direct update, whose hooks also ask the cluster.
     const restore = savedVariables();
-    Object.assign(process.env, runEnvironment({ isHeldToPlan: true }));
+    Object.assign(process.env, runEnvironment({ update: { isHeldToPlan: true } }));
     recording = await Recording.of(configuration()).finally(restore);
   });
 
@@ -19,7 +19,7 @@ describe('the hooks of a running node', () => {
     const restore = savedVariables();
     Object.assign(
       process.env,
-      runEnvironment({ isHeldToPlan: true, nodes: { 'k8s-work-1': { permission: { upTo } } } }),
+      runEnvironment({ update: { isHeldToPlan: true }, nodes: { 'k8s-work-1': { permission: { upTo } } } }),
     );
     await Promise.resolve(hook.callback({ oldInputs, newInputs } as never)).finally(restore);
   }

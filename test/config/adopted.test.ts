@@ -61,7 +61,10 @@ describe('config: a node that an earlier release has adopted', () => {
     });
 
   it('keeps only its name when it gets a new VM', () => {
-    for (const inRun of [{ isReplaced: true }, { keepsNothing: true }]) {
+    for (const inRun of [
+      { change: { action: 'replace', isRequested: false, systemDisk: 'full' } },
+      { keepsNothing: true },
+    ] as const) {
       const { nodes } = withRunChoices(planCluster(adopted()), { nodes: { [NODE]: inRun } });
       const { keeps, vmName } = nodes.find(({ name }) => name === NODE) ?? {};
       assert.deepEqual([keeps, vmName], [undefined, 'Talos.GPU']);

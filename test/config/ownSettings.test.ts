@@ -170,11 +170,13 @@ describe('the settings that prox-ops writes itself', () => {
 
   it("name the installer of the VM's platform, and that of a clone in the update that replaces it", () => {
     const config = validate(withValueAt(BASE, ['nodes', 'c1', 'platform'], 'metal') as typeof BASE);
-    const images = [{}, { isReplaced: true }].map((c1) => {
-      const ofRun = inRun(config, { nodes: { c1 } });
-      const [main] = mergedDocuments(patchLayers(ofRun, planCluster(ofRun).first, 'factory/nocloud-installer/a:v1'));
-      return valueAt(main, ['machine', 'install', 'image']);
-    });
+    const images = ([{}, { change: { action: 'replace', isRequested: false, systemDisk: 'full' } }] as const).map(
+      (c1) => {
+        const ofRun = inRun(config, { nodes: { c1 } });
+        const [main] = mergedDocuments(patchLayers(ofRun, planCluster(ofRun).first, 'factory/nocloud-installer/a:v1'));
+        return valueAt(main, ['machine', 'install', 'image']);
+      },
+    );
     assert.deepEqual(images, ['factory/metal-installer/a:v1', 'factory/nocloud-installer/a:v1']);
   });
 

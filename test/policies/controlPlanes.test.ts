@@ -35,7 +35,7 @@ describe('policies/controlPlanes', () => {
       let restore: () => void;
       beforeEach(() => {
         restore = savedVariables();
-        Object.assign(process.env, runEnvironment({ removedHosts: ['heimdall', 'thor'] }));
+        Object.assign(process.env, runEnvironment({ found: { removedHosts: ['heimdall', 'thor'] } }));
       });
       afterEach(() => restore());
 

@@ -131,7 +131,7 @@ async function usersLossesOfRebuild(stack: Stack, state: StackState): Promise<Us
   if (!state.wholeStack().some(isUsersObject)) return [];
   const changes = new ChangeSet();
   // The state is not reconciled yet, so an interrupted rebuild may have left VMs and a lease.
-  const run = { planOnly: true, acceptUsedIds: true, restoresEtcd: true };
+  const run = { preview: { planOnly: true, acceptUsedIds: true }, scope: { restoresEtcd: true } };
   await preview(stack, { run, onEvent: (event) => changes.add(event) });
   return usersLosses(changes.all());
 }

@@ -2,7 +2,7 @@ import { isIP, isIPv6 } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import type { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
 import { probeEndpoint } from '@prox-ops/operations/clients/proxmox/request';
-import { runContext, runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';
+import { runContext, runEnvironment, mergedContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { z } from 'zod';
 import { hostOf } from '../../../config/values/ip';
 import { stackConfig } from '../../stack/stackFile';
@@ -42,7 +42,7 @@ async function endpointOf(project: Project): Promise<string> {
 /** Notes the members of the Proxmox cluster, if its endpoint answers. */
 export async function rememberMembers(project: Project): Promise<void> {
   const endpoint = await endpointOf(project);
-  if (endpoint === '' || runContext().proxmoxStandIn !== undefined) return;
+  if (endpoint === '' || runContext().instead?.proxmoxStandIn !== undefined) return;
   const { ca } = await probeEndpoint(endpoint, PATIENCE);
   if (ca === undefined) return;
   const stack = readableStack(project);
@@ -104,7 +104,10 @@ export async function standInForEndpoint(project: Project): Promise<string | und
       : `${down}, and no other host answers with a certificate of the same CA. If another host runs, set proxmox.endpoint to its address.`;
   const { url: proxmoxStandIn, certificateName: proxmoxStandInName }: { url: string; certificateName?: string } =
     member;
-  Object.assign(process.env, runEnvironment({ ...runContext(), proxmoxStandIn, proxmoxStandInName }));
+  Object.assign(
+    process.env,
+    runEnvironment(mergedContext(runContext(), { instead: { proxmoxStandIn, proxmoxStandInName } })),
+  );
   const uses = `${down}, so this command uses the host ${member.name}.`;
   return proxmoxStandInName === undefined
     ? `${uses} If that lasts, set proxmox.endpoint: ${member.url}`

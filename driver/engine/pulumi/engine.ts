@@ -3,6 +3,7 @@ import {
   runContext,
   runEnvironment,
   type RunContext,
+  type StepSettings,
 } from '@prox-ops/operations/runtime/contract/runContext';
 import { TEARDOWN } from '@prox-ops/operations/runtime/contract/teardown';
 import type { StepError } from '@prox-ops/operations/runtime/findings/refusal';
@@ -111,9 +112,13 @@ export async function update(
   const nodes = Object.fromEntries(Object.entries(permissions).map(([name, permission]) => [name, { permission }]));
   const state = await readState(stack);
   const givenUp = { ...guardedBySteps(state), ...options.confirmedDeletions };
-  const own = { steps: await currentSettings(stack, state), isHeldToPlan: true, nodes, givenUp };
+  const own = { update: { steps: await currentSettings(stack, state), isHeldToPlan: true, givenUp }, nodes };
   const withSettings = { ...options, run: mergedContext(own, options.run ?? {}), onEvent: dividedListener(options) };
-  const asPreview = { ...withSettings, run: { ...withSettings.run, planOnly: true }, policyPacks: [] };
+  const asPreview = {
+    ...withSettings,
+    run: mergedContext(withSettings.run, { preview: { planOnly: true } }),
+    policyPacks: [],
+  };
   await withLock(stack, onReconciled, async () => {
     await refuseUnconfirmedUpdate(await readState(stack), options, (onEvent) =>
       preview(stack, { ...asPreview, onEvent }),
@@ -124,7 +129,7 @@ export async function update(
 }
 
 /** The stack file's current settings for lifecycle steps. Their inputs in the state have those of the last update. */
-async function currentSettings(stack: Stack, state: StackState): Promise<NonNullable<RunContext['steps']>> {
+async function currentSettings(stack: Stack, state: StackState): Promise<StepSettings> {
   const config = await stackConfig(stack);
   return {
     settings: { ...settingsOfSteps(stack, config), ...dataMountsIn(state) },
@@ -143,7 +148,8 @@ export async function destroy(
 ): Promise<void> {
   const act: Act = (given) => outdatingReads(stack, withoutExtraReads(stack).destroy(given));
   const variables = cluster === undefined ? {} : { [TEARDOWN]: cluster };
-  const context = { ...options.run, ...(options.confirmedDeletions && { givenUp: options.confirmedDeletions }) };
+  const { confirmedDeletions: givenUp } = options;
+  const context = mergedContext(options.run ?? {}, givenUp ? { update: { givenUp } } : {});
   await withLock(stack, onReconciled, async () => {
     refuseUnconfirmedDestroy(await readState(stack), options);
     await run(stack, { ...options, run: context, onEvent: dividedListener(options) }, act, variables);
@@ -163,7 +169,7 @@ function common(stack: Stack, options: UpdateOptions) {
   const { policyPacks } = options;
   return {
     color: 'never' as const,
-    ...(runContext().keptFiles !== undefined && { configFile: keptFile(stackFileOf(stack)) }),
+    ...(runContext().instead?.keptFiles !== undefined && { configFile: keptFile(stackFileOf(stack)) }),
     ...(options.targets && { target: options.targets }),
     ...(options.replace && { replace: options.replace }),
     ...(options.message !== undefined && { message: options.message }),
@@ -179,7 +185,7 @@ async function run(stack: Stack, options: UpdateOptions, act: Act, variables = {
   await backendPorts(stack).installPlugins(stack.workspace.workDir);
   // The program itself reports an invalid stack file.
   const config = await stackConfig(stack, { runsSops: false }).catch(() => undefined);
-  const described = options.run?.onlyNodes?.length || Object.keys(config?.nodes ?? {}).length;
+  const described = options.run?.scope?.onlyNodes?.length || Object.keys(config?.nodes ?? {}).length;
   const memory = memorySettings(described, process.env);
   const hosts = options.policyPacks?.length ? await removedHostsIn(stack, config) : {};
   const state = await readState(stack);
@@ -211,8 +217,8 @@ async function runOnce(
   const failure = new FailureCollector();
   const environment = stack.workspace.envVars;
   const command = runningCommand(clusterPorts(stack).deps.env);
-  const { keptFiles, proxmoxStandIn } = runContext();
-  const own = { command, keptFiles, proxmoxStandIn };
+  const { keptFiles, proxmoxStandIn } = runContext().instead ?? {};
+  const own = { command, instead: { keptFiles, proxmoxStandIn } };
   const context = runEnvironment(mergedContext(own, runContext(environment), options.run ?? {}));
   stack.workspace.envVars = { ...environment, ...variables, ...context };
   // The Automation API never removes its listener from a signal, so each update gets a new one.

@@ -60,7 +60,9 @@ export async function withUnrecordedMigrations(stack: Stack, state: StackState):
   const { vms = [] } = (edited.length > 0 && (await readVms(stack, state))) || {};
   const migrated = edited.flatMap(({ name, vmId, host: home }) => {
     const host = vms.find(({ vmid }) => vmid === vmId)?.node;
-    return host !== undefined && host === wanted[name]?.host ? [[name, { migrated: { host, home } }] as const] : [];
+    return host !== undefined && host === wanted[name]?.host
+      ? [[name, { found: { migrated: { host, home } } }] as const]
+      : [];
   });
   return { nodes: Object.fromEntries(migrated) };
 }

@@ -43,9 +43,9 @@ export async function forgetPromisedVolumes(resources: StateEntry[], found: Foun
 export async function withoutPromisedVolumes(stack: Stack, state: StackState): Promise<RunContext> {
   const promised = promisedIn(state.resources() as StateEntry[]);
   const found = promised.length > 0 ? await readVms(stack, state) : undefined;
-  const nodes: Record<string, { ownedDisks: string[] }> = {};
+  const nodes: Record<string, { found: { ownedDisks: string[] } }> = {};
   for (const { user } of found ? await unkeptOf(promised, found) : [])
-    (nodes[user.node] ??= { ownedDisks: [] }).ownedDisks.push(keyOf(user));
+    (nodes[user.node] ??= { found: { ownedDisks: [] } }).found.ownedDisks.push(keyOf(user));
   return { nodes };
 }
 

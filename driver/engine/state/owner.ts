@@ -39,11 +39,11 @@ export function hasOwnershipTag({ inputs, outputs }: Pick<StateEntry, 'inputs' |
 }
 
 /** Keeps the provider from tagging VMs that have given no proof. */
-export function untaggedVmsIn(state: State): Pick<RunContext, 'unmarked'> {
+export function untaggedVmsIn(state: State): Pick<RunContext, 'found'> {
   const vms = state
     .resources()
     .filter((one) => one.type === VM_TYPE && !one.pendingReplacement && !hasOwnershipTag(one));
   return vms.length > 0 && ownerIn(state) !== undefined
-    ? { unmarked: vms.map(({ inputs }) => Number(inputs.vmId)) }
+    ? { found: { unmarked: vms.map(({ inputs }) => Number(inputs.vmId)) } }
     : {};
 }

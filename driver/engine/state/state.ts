@@ -322,7 +322,7 @@ export function guardOf(urn: string): string {
 export function migrationsIn(state: Pick<StackState, 'migratedNodes'>): Pick<RunContext, 'nodes'> {
   const hosts = state
     .migratedNodes()
-    .map(({ name, host, home = host }) => [name, { migrated: { host, home } }] as const);
+    .map(({ name, host, home = host }) => [name, { found: { migrated: { host, home } } }] as const);
   return hosts.length > 0 ? { nodes: Object.fromEntries(hosts) } : {};
 }
 

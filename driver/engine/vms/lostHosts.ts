@@ -22,7 +22,8 @@ export async function removedHostsIn(stack: ReadableStack, config: StackConfig |
   const ask = async (): Promise<RunContext> => {
     const proxmox = await proxmoxOf(stack, config);
     const states = await Promise.all(empty.map(({ name }) => proxmox.hostState(name)));
-    return { removedHosts: empty.filter((_, index) => states[index] === 'removed').map(({ name }) => name) };
+    const removedHosts = empty.filter((_, index) => states[index] === 'removed').map(({ name }) => name);
+    return { found: { removedHosts } };
   };
   return ask().catch(onError([ProxmoxError, CommandError], () => ({})));
 }
@@ -38,5 +39,7 @@ export function leftDrivesIn(state: StackState, config: StackConfig | undefined)
     // A host may have its own storage, and the state of an earlier release does not have that of a VM that is gone.
     return (storage ?? placeOf(config, { ...node, host }, 'storage')) === placeOf(config, node, 'storage');
   });
-  return moved.length > 0 ? { nodes: Object.fromEntries(moved.map(({ name }) => [name, { hadDrive: true }])) } : {};
+  return moved.length > 0
+    ? { nodes: Object.fromEntries(moved.map(({ name }) => [name, { found: { hadDrive: true } }])) }
+    : {};
 }

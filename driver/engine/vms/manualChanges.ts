@@ -38,7 +38,7 @@ export async function undecidedIn(stack: Stack, state: StackState): Promise<Pick
   const config = withPlaintexts(await stackConfig(stack), await nestedSecrets(stack));
   const nodes = changed.map((name) => {
     const notes = hasOnlyNewNotes(config, state, name) ? ['description'] : [];
-    return [name, { undecided: byDecision(config, state, name).undecided.concat(notes) }] as const;
+    return [name, { found: { undecided: byDecision(config, state, name).undecided.concat(notes) } }] as const;
   });
   return { nodes: Object.fromEntries(nodes) };
 }

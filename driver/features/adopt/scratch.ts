@@ -32,7 +32,7 @@ export interface ImportOrder {
 }
 
 /** The first previews would create VMs that already exist. */
-const TRIAL = { acceptUsedIds: true, isAdoptionTrial: true };
+const TRIAL = { preview: { acceptUsedIds: true, isAdoptionTrial: true } };
 
 /**
  * A temporary copy of the project with its own state. It uses the real engine and providers, so that the real stack is
@@ -123,7 +123,7 @@ export class Scratch {
 
   async update(targets: string[]): Promise<void> {
     // The engine creates every provider, and fails if one of the user's depends on a kubeconfig that the update skips.
-    const run = runEnvironment({ ...TRIAL, beforeKubernetes: true });
+    const run = runEnvironment({ ...TRIAL, scope: { beforeKubernetes: true } });
     await this.pulumi(['up', '--yes', '--skip-preview', ...targets.flatMap((urn) => ['--target', urn])], '', run);
   }
 

@@ -37,7 +37,7 @@ export async function build(run: Run, config: StackConfig, planned: PlannedBuild
   const replace = added.flatMap(({ forced }) => forced ?? []);
   const options = {
     ...(replace.length > 0 && { replace }),
-    ...(first?.etcd === 'empty' && { run: { beforeBootstrap: blank.map(({ name }) => name) } }),
+    ...(first?.etcd === 'empty' && { run: { scope: { beforeBootstrap: blank.map(({ name }) => name) } } }),
   };
   await watched(run, config, planned, async (onEvent) => {
     try {

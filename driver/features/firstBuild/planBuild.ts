@@ -53,7 +53,7 @@ async function planFirst(
 ): Promise<PlannedBuild> {
   const { stack, policyPacks } = session;
   const state = await view.state();
-  const context = { runId: session.runId, ...(interruptedVms.length > 0 && { acceptUsedIds: true }) };
+  const context = { runId: session.runId, preview: { acceptUsedIds: interruptedVms.length > 0 } };
   const previewed = await planRoll(view, context, policyPacks);
   const found = await doing('Asking the machines', () => surveyBuild(stack, config, state, previewed));
   const first = decideContinuation(found);

@@ -185,7 +185,7 @@ async function build(
 async function previewCharts({ stack, config }: RebuildOptions, session: RunSession): Promise<void> {
   const { cilium, gitops, bootstrap } = planCluster(config).addons;
   if (!(cilium || gitops || bootstrap) || (await readState(stack)).isBootstrapped()) return;
-  await preview(stack, { run: { runId: session.runId, planOnly: true }, signal: session.signal });
+  await preview(stack, { run: { runId: session.runId, preview: { planOnly: true } }, signal: session.signal });
 }
 
 /**

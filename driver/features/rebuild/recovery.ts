@@ -62,8 +62,12 @@ async function buildMachines(options: RecoveryOptions, session: RunSession): Pro
       ),
     );
   // If an earlier run has already restored etcd, the lease of the rollout in the snapshot must not stop this.
-  await preview(stack, { run: { runId: session.runId, planOnly: true, restoresEtcd: true }, policyPacks, signal });
-  const run = { runId: session.runId, beforeKubernetes: true };
+  await preview(stack, {
+    run: { runId: session.runId, preview: { planOnly: true }, scope: { restoresEtcd: true } },
+    policyPacks,
+    signal,
+  });
+  const run = { runId: session.runId, scope: { beforeKubernetes: true } };
   // The user's own resources may need Kubernetes.
   await update(
     stack,

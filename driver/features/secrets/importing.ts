@@ -18,7 +18,7 @@ export async function importSecrets(
 ): Promise<void> {
   const targets = await secretsUrns(stack);
   await withSecretPipe(bundleText(bundle), (path) => {
-    const run = { importSecrets: path, beforeKubernetes: true };
+    const run = { instead: { importSecrets: path }, scope: { beforeKubernetes: true } };
     return update(stack, { targets, run, permissions: {}, message: 'prox-ops secrets import' }, onReconciled);
   });
 }

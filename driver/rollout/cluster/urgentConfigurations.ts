@@ -76,7 +76,12 @@ export async function configureFirst(run: Run, urgent: ResourceChange[]): Promis
   const onlyNodes = urgent.flatMap(({ node = [] }) => node);
   const confirmed = withPermissions(run, permissionsUpTo(onlyNodes, 'configure'));
   try {
-    await applyUpdate(confirmed, { targets: urgent.map(({ urn }) => urn), run: { onlyNodes }, message, signal });
+    await applyUpdate(confirmed, {
+      targets: urgent.map(({ urn }) => urn),
+      run: { scope: { onlyNodes } },
+      message,
+      signal,
+    });
     log.noteChange();
     return true;
   } catch (error) {

@@ -36,7 +36,7 @@ export async function previewAsRoll(
   const {
     runId,
     onEarlyBlockers,
-    preview = (forced, acceptUsedIds) => planRoll(view, { acceptUsedIds }, [], forced),
+    preview = (forced, acceptUsedIds) => planRoll(view, { preview: { acceptUsedIds } }, [], forced),
   } = reader;
   const early = wasInterrupted(view).then((isSo) => (isSo ? undefined : preview(replace, false)));
   const reading = readRolloutContext(view);

@@ -48,6 +48,7 @@ import { runProposal } from './frame';
 import { findingsOfPlan } from '../../plan/drift/inTheWay';
 import { StackView, type StackAndState } from '../../engine/view';
 import { keptLines } from '../../plan/heldNodes';
+import type { NodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
 
 /** Gives a node the release that it ran before. Call `reconcile` first. @throws Blocked; then nothing was changed. */
 export async function rollBackOnRequest(
@@ -137,7 +138,7 @@ function previewWayBack(
   replace?: string[],
 ): Promise<Preview> {
   return previewForNodes([name], policyPacks, (packs) =>
-    planRoll(view, { ...run, acceptUsedIds: true }, packs, replace),
+    planRoll(view, { ...run, preview: { acceptUsedIds: true } }, packs, replace),
   );
 }
 
@@ -301,7 +302,7 @@ async function inPlace(stack: Stack, node: PlannedNode, { slot, config }: WayBac
     );
   const previous = { ...joined, talos: to, schematic };
   // The state gets the schematic that was installed, not a newer one of the stack file.
-  const inRun = { slot, inPlace: { release: previous } };
+  const inRun: NodeInRun = { slot, change: { action: 'apply', kept: { release: previous } } };
   const recorded = { what: `Talos ${to}`, again: proxOps(`rollback ${name}`), inRun };
   const methodWith = (confirmed: Run): ChangeMethod => {
     const method: ChangeMethod = talosRollback(confirmed, { ...running, joined: previous }, release);

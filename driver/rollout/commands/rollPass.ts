@@ -31,9 +31,9 @@ export async function readPass(attempt: Attempt): Promise<Pass> {
   const isKnown = known && known.digest === (await updateDigest({ ...session, ...digests }));
   const preview = async (forced: string[], acceptUsedIds: boolean): Promise<Preview> => {
     if (isKnown && isDeepStrictEqual(forced, known.replace)) return known.previewed;
-    if (!onlyRestores(attempt)) return planRoll(view, { runId, acceptUsedIds }, policyPacks, forced);
+    if (!onlyRestores(attempt)) return planRoll(view, { runId, preview: { acceptUsedIds } }, policyPacks, forced);
     return previewForNodes(request.nodes ?? [], policyPacks, (packs) =>
-      planRoll(view, { runId, acceptUsedIds: true }, packs, forced),
+      planRoll(view, { runId, preview: { acceptUsedIds: true } }, packs, forced),
     );
   };
   const { onEarlyBlockers } = caller;

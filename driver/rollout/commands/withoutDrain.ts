@@ -52,7 +52,7 @@ export async function planUp(
   interruptedVms: InterruptedCreation[] = [],
 ): Promise<{ plan: Plan; changes: PlannedNode[]; state: StackState }> {
   const { stack, policyPacks } = session;
-  const context = { runId: session.runId, ...(interruptedVms.length > 0 && { acceptUsedIds: true }) };
+  const context = { runId: session.runId, preview: { acceptUsedIds: interruptedVms.length > 0 } };
   const read = (): Promise<[Preview, RolloutContext]> => {
     const view = new StackView(stack);
     return Promise.all([planRoll(view, context, policyPacks), readRolloutContext(view)]);

@@ -36,7 +36,7 @@ export async function prepareFor(
     // In one update, the engine would delete a template only after it has created the one that needs its id.
     for (const part of partition(prepare, isOnlyDeleted).filter(({ length }) => length > 0)) {
       const targets = part.map(({ urn }) => urn);
-      const update = { targets, run: { onlyNodes: [] }, message: `prox-ops ${command}: prepare`, signal };
+      const update = { targets, run: { scope: { onlyNodes: [] } }, message: `prox-ops ${command}: prepare`, signal };
       await withSignsOfLife(run, applyUpdate(run, update));
     }
     log.emit({ type: 'prepare.finished', ms: Date.now() - started });

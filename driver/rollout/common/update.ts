@@ -1,4 +1,4 @@
-import type { RunContext } from '@prox-ops/operations/runtime/contract/runContext';
+import { type RunContext, mergedContext } from '@prox-ops/operations/runtime/contract/runContext';
 import type { Stack, EngineEvent } from '@pulumi/pulumi/automation';
 import { HOOK_PROGRESS } from '@prox-ops/operations/runtime/contract/progress';
 import { planCluster } from '../../../config/plan';
@@ -36,7 +36,11 @@ import type { Run } from './run';
 
 /** The context that all updates of a run share. */
 export function contextOf({ runId, batch: { together }, progress: { goneNodes } }: Run): RunContext {
-  return { runId, ...(together.length > 0 && { batch: together }), ...(goneNodes.length > 0 && { goneNodes }) };
+  return {
+    runId,
+    ...(together.length > 0 && { update: { batch: together } }),
+    ...(goneNodes.length > 0 && { found: { goneNodes } }),
+  };
 }
 
 /** Call once a plan is confirmed. It logs the user's resources that will be lost, because `--yes` shows no plan. */
@@ -84,7 +88,11 @@ export async function applyUpdate(run: Run, rollUpdate: RollUpdate): Promise<voi
     beforeUpdate,
     ...(targets && { targets, unjudged: notChangedBy(targets, run, state) }),
     ...(signal && { signal }),
-    run: { ...contextOf(run), ...(targets && { controlPlanes: state.members() }), ...rollUpdate.run },
+    run: mergedContext(
+      contextOf(run),
+      targets ? { found: { controlPlanes: state.members() } } : {},
+      rollUpdate.run ?? {},
+    ),
     policyPacks: policyPacks.filter((pack) => !isBetweenChanges || pack !== OWN_PACK),
   };
   const withHookProgress: UpdateOptions['onEvent'] = (event) => {
@@ -124,7 +132,7 @@ async function refuseUnplannedRemoval(stack: Stack, state: StackState, permissio
 async function acceptedTargets(
   { stack, log, basis }: Run,
   state: StackState,
-  { targets = [], run: { onlyNodes } = {} }: UpdateOptions,
+  { targets = [], run: { scope } = {} }: UpdateOptions,
 ): Promise<string[]> {
   const config = await stackConfig(stack);
   // Another run may have added a node since the preview.
@@ -132,7 +140,7 @@ async function acceptedTargets(
   const { loosened, ...accepted } = targetedUpdate(state.wholeStack(), {
     targets,
     deleted: [...(basis.of === 'preview' ? basis.deleted : []), ...removed],
-    mayLackOthers: basis.of !== 'preview' || narrowsTo(planCluster(config), onlyNodes),
+    mayLackOthers: basis.of !== 'preview' || narrowsTo(planCluster(config), scope?.onlyNodes),
   });
   if (loosened.size > 0) await loosenDependencies(stack, loosened, { report: log.reconciled });
   return accepted.targets;

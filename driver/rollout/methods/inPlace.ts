@@ -29,6 +29,9 @@ import { applyUpdate } from '../common/update';
 import { talosRollback } from './wayBack';
 import { withRecord, type ChangeToRecord } from './recordInState';
 import { partOf, keepsRelease } from '@prox-ops/operations/runtime/contract/nodeChange';
+import type { NodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
+
+const UPGRADED: NodeInRun = { change: { action: 'upgrade' } };
 
 export async function talosUpgrade(run: Run, node: PlannedNode): Promise<ChangeMethod> {
   const { stack } = run;
@@ -53,7 +56,7 @@ export async function talosUpgrade(run: Run, node: PlannedNode): Promise<ChangeM
   const recorded: ChangeToRecord = {
     what: `Talos ${node.to}`,
     again: proxOps(`roll --strategy in-place --nodes ${name}`),
-    inRun: keepsRelease(node) ? withKeptKubernetes(release, kept) : { isUpgraded: true },
+    inRun: keepsRelease(node) ? withKeptKubernetes(release, kept) : UPGRADED,
   };
   const method = withRecord(upgrade, run, { planned, node, recorded }, async () => {
     const applied = appliedConfiguration(state, name);
@@ -83,7 +86,7 @@ export async function kubernetesUpdate(run: Run, node: PlannedNode): Promise<Cha
   const method = kubernetesPart(run, node, running);
   const { planned } = running;
   const what = `Kubernetes ${planned.release.kubernetes}`;
-  const recorded = { what, again: proxOps(`roll --nodes ${name}`), inRun: { isUpgraded: true } };
+  const recorded = { what, again: proxOps(`roll --nodes ${name}`), inRun: UPGRADED };
   // The state has its new configuration by then.
   if (part === 'kubelet')
     withRecord(method, run, { planned, node, recorded }, async (view) => {
@@ -114,7 +117,7 @@ function kubernetesPart(
   const apply = (): Promise<void> =>
     applyUpdate(run, {
       targets: urns.filter((urn) => splitUrn(urn).type === CONFIGURATION_TYPE),
-      run: { onlyNodes: [name], nodes: { [name]: inRun } },
+      run: { scope: { onlyNodes: [name] }, nodes: { [name]: inRun } },
       message: `prox-ops roll: Kubernetes of ${name}, ${part}`,
       signal: undefined,
       isBetweenChanges: true,

@@ -30,5 +30,6 @@ export async function keptKubernetes(stack: Stack, state: StackState, node: Know
 
 /** How an update treats a node whose next change follows later. */
 export function withKeptKubernetes(release: ReleaseTarget, { kubelet, controlPlane }: KeptKubernetes): NodeInRun {
-  return { inPlace: { release, ...(controlPlane && { controlPlane }) }, ...(kubelet && { kubelet }) };
+  const kept = { release, ...(controlPlane && { controlPlane }) };
+  return { change: { action: 'apply', kept }, ...(kubelet && { kubelet }) };
 }

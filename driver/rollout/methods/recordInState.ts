@@ -1,4 +1,4 @@
-import type { NodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
+import { type NodeInRun, keptInPlace } from '@prox-ops/operations/runtime/contract/runContext';
 import type { InPlace } from '@prox-ops/operations/methods/inPlace/inPlace';
 import type { ChangeMethod } from '@prox-ops/operations/procedure/changeNodes';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract/contract';
@@ -42,11 +42,12 @@ export async function recordInState(
     if (node.vm.hasOldTemplate && !keepsRelease(node))
       await recordUpgrade(run.stack, name, planned.templateVmId, { report });
     const schematic = schematicFor(planned, await view.state());
-    const release = inRun.inPlace?.release ?? (schematic === undefined ? undefined : { ...planned.release, schematic });
+    const release =
+      keptInPlace(inRun)?.release ?? (schematic === undefined ? undefined : { ...planned.release, schematic });
     if (release) await keepNotes(run, view, planned, release);
     await applyUpdate(run, {
       targets: urns,
-      run: { onlyNodes: [name], nodes: { [name]: { ...ranBefore(node), ...inRun } } },
+      run: { scope: { onlyNodes: [name] }, nodes: { [name]: { ...ranBefore(node), ...inRun } } },
       message: `prox-ops: ${name} runs ${what}`,
       signal: undefined,
       policyPacks,
@@ -117,7 +118,10 @@ export async function updateRecorded(run: Run): Promise<void> {
   try {
     await applyUpdate(run, {
       targets: nodes.flatMap(({ urns }) => urns),
-      run: { onlyNodes: names, nodes: Object.fromEntries(waiting.map(({ node, inRun }) => [node.name, inRun])) },
+      run: {
+        scope: { onlyNodes: names },
+        nodes: Object.fromEntries(waiting.map(({ node, inRun }) => [node.name, inRun])),
+      },
       message: `prox-ops: finish ${named(names)}`,
       signal: undefined,
       policyPacks: policyPacksFor(run, nodes),

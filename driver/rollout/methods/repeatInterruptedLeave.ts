@@ -1,6 +1,6 @@
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import type { NodeTarget, StepChange } from '@prox-ops/operations/runtime/contract/contract';
-import { runContext, runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';
+import { runContext, runEnvironment, mergedContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { STEP } from '@prox-ops/operations/runtime/contract/table';
 import { provideHolders } from '@prox-ops/operations/storageSteps/dataDisks';
 import { refuseAbsentDevices } from '@prox-ops/operations/preflight/rules/proxmox/hostDevices';
@@ -42,7 +42,9 @@ export async function repeatLeftSteps(run: Run, change: PlannedNode, tracker: Ph
   const node = ownerOfVm(found) ?? inputs.node;
   // The steps allow what only a run may do if they find its settings in their environment, as they do in an update.
   const options = stepOptions(run, name, tracker);
-  const context = runEnvironment({ ...runContext(options.deps?.env), steps: { settings: inputs.settings } });
+  const context = runEnvironment(
+    mergedContext(runContext(options.deps?.env), { update: { steps: { settings: inputs.settings } } }),
+  );
   const deps = { ...options.deps, env: { ...options.deps?.env, ...context } };
   const steps = new NodeSteps({ ...inputs, node }, { ...options, deps });
 

@@ -18,7 +18,7 @@ import type { EngineEvent } from '@pulumi/pulumi/automation';
 import { vmNeedsOf } from '../../../config/machines/vmHardware';
 import { clonedNodes } from '../../engine/vms/platforms';
 import { reconcile } from '../../engine/repairs/reconcile';
-import { readState } from '../../engine/state/state';
+import { readState, type StackState } from '../../engine/state/state';
 import { ranBefore, type PlannedNode } from '../../plan/rollPlan';
 import { CommandError, ExitCode, messageOf } from '../../run/exit';
 import { type StackFileEdit, filePorts, stackConfig, stackFileOf } from '../../stack/stackFile';
@@ -222,27 +222,20 @@ export class Replacement extends Restorable {
     );
     const inRun = (node: PlannedNode): NodeInRun => ({
       ...ranBefore(node),
-      isReplaced: replacesVm(node) || (node.action === 'finish' && !state.hasVm(node.name)),
-      // An adopted VM that was not deleted after all still has its own image and platform.
-      ...(node.action === 'finish' &&
-        (nodeStage(state, undefined, node.name).stage === 'pastLastCheck'
-          ? { hasOldVm: true }
-          : { keepsNothing: true })),
-      isRequested: forced.includes(node.forced ?? ''),
-      isLinked: run.clones.linkable.includes(node.name),
-      // A rollback is a clone of another template.
-      hasCopiedDisk: node.action === 'replace' && run.batch.copied.includes(node.name),
+      ...changeInUpdate(node, run, state, forced.includes(node.forced ?? '')),
     });
     await applyUpdate(run, {
       targets: nodes.flatMap(({ urns }) => urns),
       deletes: names,
       ...(forced.length > 0 && { replace: forced }),
       run: {
-        onlyNodes: names,
+        scope: { onlyNodes: names },
         nodes: Object.fromEntries(nodes.map((node) => [node.name, inRun(node)])),
-        ...(isParallel(run) && { wholeBatch: true }),
-        ...(watch > 0 && { watch }),
-        ...(nextNode !== undefined && { nextNode }),
+        update: {
+          ...(isParallel(run) && { wholeBatch: true }),
+          ...(watch > 0 && { watch }),
+          ...(nextNode !== undefined && { nextNode }),
+        },
       },
       onEvent: (event) => {
         const urn = operationOf(event)?.urn;
@@ -281,5 +274,30 @@ export class Replacement extends Restorable {
     const ofDriver = this.driverSteps.map(entryOf).flatMap(({ leaving, joining }): string[] => [leaving, joining]);
     if (!change || change.state === 'failed' || !ofDriver.includes(change.phase)) this.tracker.add(event);
     else if (change.phase === 'health' && change.state === 'finished') this.isUpdated = true;
+  }
+}
+
+/** What is left of the node's change for this update. */
+function changeInUpdate(node: PlannedNode, { clones, batch }: Run, state: StackState, isRequested: boolean): NodeInRun {
+  const { name, action } = node;
+  // A rollback is a clone of another template.
+  const isCopied = action === 'replace' && batch.copied.includes(name);
+  const systemDisk = isCopied ? 'copied' : clones.linkable.includes(name) ? 'linked' : 'full';
+  const newVm = { isRequested, systemDisk } as const;
+  switch (action) {
+    case 'remove':
+      return { change: { action } };
+    case 'add':
+      return { change: { action, ...newVm } };
+    case 'finish': {
+      // An adopted VM that was not deleted after all still has its own image and platform.
+      const hasOldVm = nodeStage(state, undefined, name).stage === 'pastLastCheck';
+      return {
+        change: state.hasVm(name) ? { action, ...newVm, hasOldVm } : { action: 'replace', ...newVm },
+        ...(!hasOldVm && { keepsNothing: true }),
+      };
+    }
+    default:
+      return replacesVm(node) ? { change: { action: 'replace', ...newVm } } : {};
   }
 }

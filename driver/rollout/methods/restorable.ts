@@ -14,7 +14,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { recordedCustody } from '@prox-ops/operations/dataDisk/custody';
 import { type LifecycleStep, lifecycleType, STEP, stepsFor } from '@prox-ops/operations/runtime/contract/table';
-import type { NodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
+import { type NodeInRun, mergedContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { withNext } from '@prox-ops/operations/runtime/words';
 import { planCluster, readDescription } from '../../../config/plan';
 import { slotWith } from '../../../config/releases/slots';
@@ -116,7 +116,7 @@ export class Restorable implements ChangeMethod {
     const changes = new ChangeSet();
     try {
       const restoring = await this.restoring(found, changes);
-      await preview(this.run.stack, { ...restoring, run: { ...restoring.run, planOnly: true } });
+      await preview(this.run.stack, { ...restoring, run: { ...restoring.run, preview: { planOnly: true } } });
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
       // It cannot be restored. Its replacement may still be possible.
@@ -260,14 +260,17 @@ export class Restorable implements ChangeMethod {
     const ownedDisks = promisedDisksOf(found.state, name);
     return {
       targets: [...new Set([...found.state.ofNode(name).map(({ urn }) => urn), ...addedDataDisks(config, found)])],
-      run: {
-        ...contextOf(run),
+      run: mergedContext(contextOf(run), {
         nodes: {
-          [name]: { ...release, ...(joined && { restored: joined }), ...(ownedDisks.length > 0 && { ownedDisks }) },
+          [name]: {
+            ...release,
+            ...(joined && { restored: joined }),
+            ...(ownedDisks.length > 0 && { found: { ownedDisks } }),
+          },
         },
-        onlyNodes: [name],
-        wholeBatch: isParallel(run),
-      },
+        scope: { onlyNodes: [name] },
+        update: { wholeBatch: isParallel(run) },
+      }),
       onEvent: (event) => events.add(event),
     };
   }
@@ -373,5 +376,5 @@ function keptRelease(config: StackConfig, found: NodeStage): NodeInRun {
   const { talos, kubernetes = joined?.kubernetes, schematic = joined?.schematic } = running;
   const slot = kubernetes === undefined ? undefined : slotWith(config, node, { talos, kubernetes, schematic });
   const release = kubernetes !== undefined && schematic !== undefined && { talos, kubernetes, schematic };
-  return { ...(slot && { slot }), ...(release && { inPlace: { release } }) };
+  return { ...(slot && { slot }), ...(release && { change: { action: 'apply', kept: { release } } }) };
 }

@@ -42,7 +42,8 @@ export async function settingsMethod(run: Run, node: PlannedNode): Promise<Chang
   const recorded: ChangeToRecord = {
     what: 'its new settings',
     again: proxOps(`roll --nodes ${name}`),
-    inRun: keepsRelease(node) && joined ? withKeptKubernetes(joined, kubernetes) : { inPlace: {} },
+    inRun:
+      keepsRelease(node) && joined ? withKeptKubernetes(joined, kubernetes) : { change: { action: 'apply', kept: {} } },
   };
   const update = (): Promise<void> => recordInState(run, planned, node, { ...recorded, isChange: true });
   if (differences.length === 0) return recording(name, update);
@@ -184,7 +185,10 @@ async function updateVm(
     { ...run, beforeUpdate: nothing },
     {
       targets: resources.map(({ urn }) => urn),
-      run: { onlyNodes: [name], nodes: { [name]: { inPlace: { vm, ...(release && { release }) } } } },
+      run: {
+        scope: { onlyNodes: [name] },
+        nodes: { [name]: { change: { action: 'apply', kept: { vm, ...(release && { release }) } } } },
+      },
       message: `prox-ops: settings of the VM of ${name}`,
       signal: undefined,
       isBetweenChanges: true,

@@ -89,7 +89,7 @@ export function wayBackTo(config: StackConfig, node: string, release: RunningRel
   const choice = slotFor(config, node, release);
   if (typeof choice === 'string') return choice;
   const { slot, write } = choice;
-  const run = { nodes: { [node]: { slot } }, ...(write && { releases: { [slot]: write } }) };
+  const run = { nodes: { [node]: { slot } }, ...(write && { instead: { releases: { [slot]: write } } }) };
   try {
     return { ...choice, release, run, config: inRun(config, run) };
   } catch (error) {
@@ -104,7 +104,7 @@ export function wayBackTo(config: StackConfig, node: string, release: RunningRel
 export async function prepareTemplate(run: Run, name: string): Promise<void> {
   const view = new StackView(run.stack);
   const digests = readDigests(run.stack);
-  const plan = await planRoll(view, { ...contextOf(run), acceptUsedIds: true });
+  const plan = await planRoll(view, { ...contextOf(run), preview: { acceptUsedIds: true } });
   const nodes = plan.nodes.filter((node) => node.name === name);
   const prepare = neededBy(await view.config(), plan.prepare, nodes);
   await removeBegunTemplates(run, prepare);

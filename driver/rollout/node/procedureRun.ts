@@ -9,7 +9,7 @@ import { showSigns } from './failedNode';
 import { PhaseTracker, stepReport } from './phaseTracker';
 import { isParallel, type Run, type Session } from '../common/run';
 import { clusterPorts } from '../../engine/access/ports';
-import { runContext, runEnvironment } from '@prox-ops/operations/runtime/contract/runContext';
+import { runContext, runEnvironment, mergedContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { NOTHING } from '@prox-ops/operations/runtime/contract/permission';
 
 /** The position of a batch's first node in the run, and the number of all nodes. */
@@ -74,7 +74,10 @@ export function stepOptions(run: Run, node: string, tracker?: PhaseTracker): InP
   return {
     ...others,
     ...(goneNodes.length > 0 && {
-      deps: { ...deps, env: { ...deps.env, ...runEnvironment({ ...runContext(deps.env), goneNodes }) } },
+      deps: {
+        ...deps,
+        env: { ...deps.env, ...runEnvironment(mergedContext(runContext(deps.env), { found: { goneNodes } })) },
+      },
     }),
     watch,
     ctx: {

@@ -17,7 +17,7 @@ import { checkContextOf } from './runner.js';
 export async function startProbes(step: Step): Promise<void> {
   if (step.settings.probeImage === undefined) return;
   const leaveToChecks = onError([KubernetesError, KubernetesUnreachable], () => undefined);
-  const { nextNode = runContext(step.deps.env).nextNode } = step.ctx;
+  const { nextNode = runContext(step.deps.env).update?.nextNode } = step.ctx;
   await Promise.all([startOwn(step).catch(leaveToChecks), startBefore(step, nextNode).catch(leaveToChecks)]);
 }
 

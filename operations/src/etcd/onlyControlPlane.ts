@@ -160,7 +160,7 @@ export async function restoreSavedEtcd(
   const { node, access, settings } = inputs;
   const snapshot = await currentSnapshot(inputs, talos(access));
   if (snapshot === undefined) return;
-  await refuseUnreachableMembers(node, runContext(env).controlPlanes ?? {}, talos(access), snapshot);
+  await refuseUnreachableMembers(node, runContext(env).found?.controlPlanes ?? {}, talos(access), snapshot);
   const { name } = node;
   const log = (line: string): void => report?.(`[${name}] etcd: ${line}`);
   const timeout = Math.max(settings.etcdTimeout, settings.nodeReadyTimeout);

@@ -2,7 +2,7 @@ import type { LifecycleDiff } from './diff.js';
 import { type ProxmoxAccess } from '../vm/vmGuard.js';
 import { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { withoutTrace } from './providers.js';
-import { type Environment, nodeInRun, runContext } from '../runtime/contract/runContext.js';
+import { type Environment, nodeInRun, isPlanOnly } from '../runtime/contract/runContext.js';
 import { realClock } from '../runtime/time/clock.js';
 import { type Processes, realProcesses } from '../runtime/processes/processes.js';
 import { refusalsAbout } from '../runtime/findings/refusal.js';
@@ -44,12 +44,15 @@ export function dataDiskProvider(
   const noteOrder = ({ node, host, description }: DataDiskOrder): void => {
     if (description !== '') memory.dataDiskHosts.set(node, host);
   };
-  const isReplaced = ({ node }: DataDiskOrder): boolean => nodeInRun(node, env).isReplaced === true;
+  const isReplaced = ({ node }: DataDiskOrder): boolean => nodeInRun(node, env).change?.action === 'replace';
   const provide = async (inputs: DataDiskInputs, recorded?: string): Promise<DataDiskInputs> => {
     processes.endWithEngine();
     noteOrder(inputs.order);
     // Such a VM gets its new description without a replacement.
-    const order = nodeInRun(inputs.order.node, env).isUpgraded ? { ...inputs.order, description: '' } : inputs.order;
+    const order =
+      nodeInRun(inputs.order.node, env).change?.action === 'upgrade'
+        ? { ...inputs.order, description: '' }
+        : inputs.order;
     const volume = await withoutTrace(() => provideDataDisk(writer(inputs), order, isReplaced(order), recorded));
     return { ...inputs, volume };
   };
@@ -63,10 +66,10 @@ export function dataDiskProvider(
       processes.endWithEngine();
       noteOrder(news.order);
       // The plan of a rollout has yet to decide whether a new description means a new VM.
-      const hasNewImage = !runContext(env).planOnly && !['', olds.order.description].includes(news.order.description);
+      const hasNewImage = !isPlanOnly(env) && !['', olds.order.description].includes(news.order.description);
       const moves = olds.volume === '' && (hasNewImage || isReplaced(news.order));
       // Its VM is on that host already, with this disk. A run records that before its update.
-      const isMigrated = runContext(env).planOnly && nodeInRun(news.order.node, env).migrated?.host === news.order.host;
+      const isMigrated = isPlanOnly(env) && nodeInRun(news.order.node, env).found?.migrated?.host === news.order.host;
       return Promise.resolve({ changes: moves || (olds.order.host !== news.order.host && !isMigrated) });
     },
     update: async (_id: string, olds: DataDiskInputs, news: DataDiskInputs) => ({

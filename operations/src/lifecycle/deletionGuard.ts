@@ -55,7 +55,7 @@ export function deletionGuardProvider(
   memory: UpdateMemory = MEMORY_OF_PROCESS,
 ): Provider<GuardInputs> {
   const consentTo = ({ vm, guarded, access }: GuardInputs): Consent => {
-    const { givenUp } = runContext(env);
+    const { givenUp } = runContext(env).update ?? {};
     if (givenUp) return givenUp[vm] ?? NO_CONSENT;
     // The user of a direct `pulumi up` has confirmed no loss. The leave steps have shown that there is none.
     const isConfirmed = isTornDown(access.clusterName, env, processes) || memory.pastLastCheck.has(guarded.node?.name);

@@ -9,7 +9,7 @@ import type {
   ReleaseTarget,
   VmNeeds,
 } from '../runtime/contract/contract.js';
-import { type Environment, nodeInRun, runContext, isOfARun } from '../runtime/contract/runContext.js';
+import { type Environment, nodeInRun, runContext, isOfARun, isPlanOnly } from '../runtime/contract/runContext.js';
 import { realProcesses, type Processes } from '../runtime/processes/processes.js';
 import { named, withNext } from '../runtime/words.js';
 import type { OverridableInputs } from '../step/step.js';
@@ -119,8 +119,8 @@ function addAgain(name: string, change: string): string {
 function refuseChangeOfMachine(olds: LifecycleInputs, news: LifecycleInputs, env: Environment): void {
   const { name, address } = olds.node;
   if (address !== news.node.address) throw new Error(addAgain(name, 'get another address, because it has no VM,'));
-  const { isUpgraded, inPlace } = nodeInRun(name, env);
-  if (runContext(env).planOnly === true || isUpgraded || inPlace) return;
+  const action = nodeInRun(name, env).change?.action;
+  if (isPlanOnly(env) || action === 'upgrade' || action === 'apply') return;
   if (isDeepStrictEqual(olds.release, news.release)) return;
   throw new Error(
     `${name} has no VM, so an update cannot give it another release or image. To install it in place, run ${proxOps('roll')}`,
@@ -174,8 +174,8 @@ export function diffStep(
  */
 export function announceReplacement(node: string, announced: Set<string>, env: Environment): void {
   announced.add(node);
-  const { planOnly = false, batch = [] } = runContext(env);
-  if (announced.size < 2 || planOnly) return;
+  const { batch = [] } = runContext(env).update ?? {};
+  if (announced.size < 2 || isPlanOnly(env)) return;
   if ([...announced].every((name) => batch.includes(name))) return;
   throw new Error(
     `The update stops, because one update may replace or upgrade only one node, and this one has ${named([...announced])}.\n` +
@@ -185,7 +185,7 @@ export function announceReplacement(node: string, announced: Set<string>, env: E
 
 /** Call for each node that is replaced. @throws Error if the run has planned to keep its VM. */
 function refuseUnplanned(node: string, env: Environment = process.env): void {
-  if (nodeInRun(node, env).inPlace === undefined || runContext(env).planOnly) return;
+  if (nodeInRun(node, env).change?.action !== 'apply' || isPlanOnly(env)) return;
   throw new Error(
     `${node} keeps its VM, as planned, although the stack file now asks for a new one. To see why, run ${proxOps('plan')}`,
   );

@@ -46,7 +46,7 @@ export async function refuseInterrupted(
   // In a destroy, the engine diffs nodes, too, to find what depends on them. Then all nodes go.
   if (isOfARun(env) || isTornDown(owner.access.clusterName, env, processes)) return;
   // Without a state, no command could finish the node.
-  if (runContext(env).isAdoptionTrial) return;
+  if (runContext(env).preview?.isAdoptionTrial) return;
   memory.lease ??= open(owner.access).then(({ kubernetes }) =>
     readLeaseRecord(kubernetes, owner.settings.leaseNamespace),
   );

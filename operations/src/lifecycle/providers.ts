@@ -150,7 +150,7 @@ const checked = new Map<string, ClusterAccess>();
 /** What the inputs in the state have in place of the credentials. */
 function accessForInputs(access: ClusterAccess | string, env?: Environment): ClusterAccess | string {
   // A preview may not know them.
-  if (typeof access === 'string' || runContext(env).isAdoptionTrial === true) return access;
+  if (typeof access === 'string' || runContext(env).preview?.isAdoptionTrial === true) return access;
   const digest = createHash('sha256').update(JSON.stringify(access)).digest('base64url');
   checked.set(digest, access);
   return digest;

@@ -153,8 +153,7 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
     const lease = await acquireLease(step);
     let steps = [ACTIONS[lease.wasInService ? STEP.HealthGate : stepName]];
     const act = async (): Promise<void> => {
-      const wantsNewVm =
-        change.action === 'replace' && (change.isRequested ?? nodeInRun(step.node.name, step.deps.env).isRequested);
+      const wantsNewVm = change.action === 'replace' && (change.isRequested ?? isRequestedInRun(step));
       if (wantsNewVm && !lease.progress.wantsNewVm) await recordProgress(step, { wantsNewVm });
       await forgetFault(step, lease);
       if (lease.wasInService) steps = await stepsUpTo(step, stepName);
@@ -162,6 +161,11 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
     };
     return { act, undo: () => undoAll(steps, step, lease) };
   });
+}
+
+function isRequestedInRun({ node, deps }: Step): boolean {
+  const { change } = nodeInRun(node.name, deps.env);
+  return change !== undefined && 'isRequested' in change && change.isRequested;
 }
 
 /** The last check comes too late for a control plane: once it has left etcd, it returns only with a reboot or a new VM. */
@@ -385,7 +389,7 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   const context = { ...checkContextOf(step), probe, away, excused: await excusedNodes(step) };
   const comparison = await comparisonAfterChange(step);
   const checks = afterChange(CHECKS, await expectedBack(step), comparison);
-  const { watch = { seconds: runContext(step.deps.env).watch ?? 0 }, signal } = ctx;
+  const { watch = { seconds: runContext(step.deps.env).update?.watch ?? 0 }, signal } = ctx;
   const options = { checks, signal, report: step.report, baseline, node: step.node.name, watch };
   const downloads = new Downloads(step, settings.healthTimeout / settings.healthTries);
   const waiting = { left: () => downloads.left(), onRecovering: afterCtrlC(step) };

@@ -216,7 +216,8 @@ class JoiningMachine {
       });
     const schematic = reportedSchematic(extensions) ?? '(none)';
     // A node that returns with its old VM has got no image. If it was adopted, its schematic is not that of its next VM.
-    const { restored, hasOldVm = restored !== undefined } = nodeInRun(this.step.node.name, this.step.deps.env);
+    const { restored, change } = nodeInRun(this.step.node.name, this.step.deps.env);
+    const hasOldVm = restored !== undefined || (change?.action === 'finish' && change.hasOldVm);
     if (schematic !== release.schematic && !isOwnInstaller(release.schematic) && !hasOldVm)
       throw refusal('release-does-not-boot', {
         ...aboutNode(this.step.node.name),

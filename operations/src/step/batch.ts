@@ -7,12 +7,12 @@ import type { Step } from './step.js';
  * step's node. Empty: the node is replaced alone, as a control plane always is. Or the nodes of a drained host.
  */
 export function batchOf({ node, ctx, deps }: Step): readonly string[] {
-  const batch = ctx.batch ?? runContext(deps.env).batch ?? [];
+  const batch = ctx.batch ?? runContext(deps.env).update?.batch ?? [];
   if (ctx.host !== undefined) return batch;
   return node.role === 'worker' && batch.length > 1 && batch.includes(node.name) ? batch : [];
 }
 
 /** Whether the run itself does this step of a join, after the engine has finished the whole batch. */
 export function isDeferredToRun(step: Step, name: LifecycleStep): boolean {
-  return runContext(step.deps.env).wholeBatch === true && driverSteps(batchOf(step).length > 0).includes(name);
+  return runContext(step.deps.env).update?.wholeBatch === true && driverSteps(batchOf(step).length > 0).includes(name);
 }

@@ -18,7 +18,7 @@ const SPARED: Record<HarmfulStep, string> = {
 
 /** Undefined in a preview, and in a direct `pulumi up`, whose user has confirmed Pulumi's own preview. */
 export function permissionIn(env: Environment, node: string): NodePermission | undefined {
-  return runContext(env).isHeldToPlan ? (nodeInRun(node, env).permission ?? NOTHING) : undefined;
+  return runContext(env).update?.isHeldToPlan ? (nodeInRun(node, env).permission ?? NOTHING) : undefined;
 }
 
 /** Call before the harm begins. @throws Refusal unless the confirmed plan allows it. */

@@ -114,7 +114,7 @@ export async function openStep(
   const deps = { ...realDeps, ...givenDeps };
   deps.processes.endWithEngine();
   const ctx = context(given, deps);
-  const inputs = withControlPlanes(withStepSettings(made, deps.env), runContext(deps.env).controlPlanes);
+  const inputs = withControlPlanes(withStepSettings(made, deps.env), runContext(deps.env).found?.controlPlanes);
   const redact = redactor(inputs.access);
   const { node, settings } = inputs;
   const report: Report = (message, detail) => {
@@ -130,7 +130,7 @@ export function successorOf({ node, ctx }: Step): NodeTarget {
   return nextVmOf(ctx.change)?.node ?? node;
 }
 
-/** @param members see `RunContext.controlPlanes`. The step's own node counts with the address that it has in the step. */
+/** @param members see `controlPlanes` of `RunContext`. The step's own node counts with the address that it has in the step. */
 export function withControlPlanes<T extends StepInputs>(inputs: T, members: Record<string, string> = {}): T {
   const { name, role, address } = inputs.node;
   if (Object.keys(members).length === 0) return inputs;
@@ -238,7 +238,7 @@ export type OverridableInputs = Pick<LifecycleInputs, 'access' | 'settings'>;
  * resource was created with, and ignore later edits of the stack file and `--set`.
  */
 export function withStepSettings<T extends OverridableInputs>(made: T, env: Environment): T {
-  const { steps, goneNodes } = runContext(env);
+  const { update: { steps } = {}, found: { goneNodes } = {} } = runContext(env);
   if (!steps && !goneNodes) return made;
   const { settings = made.settings, linstor = made.access.linstor } = steps ?? {};
   return {

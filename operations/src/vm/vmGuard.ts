@@ -90,7 +90,7 @@ export async function freeCloudInitDrive(
 ): Promise<string | undefined> {
   if (storage === undefined) return undefined;
   const api = new ProxmoxWriter(endpoint, token, realClock);
-  const next = { ...vm, storage, hadDrive: nodeInRun(vm.node ?? vm.name).hadDrive };
+  const next = { ...vm, storage, hadDrive: nodeInRun(vm.node ?? vm.name).found?.hadDrive };
   if (!isPreview) return removeLeftoverDrive(api, next, realClock);
   await findLeftoverDrive(api, next);
   return undefined;

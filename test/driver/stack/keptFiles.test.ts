@@ -31,7 +31,7 @@ describe('the files of a run', () => {
     writeFileSync(at('patches/a.yaml'), patch(1));
     writeFileSync(project.stackFile, STACK);
     restore = savedVariables();
-    Object.assign(process.env, runEnvironment({ keptFiles: at('.kept') }));
+    Object.assign(process.env, runEnvironment({ instead: { keptFiles: at('.kept') } }));
   });
   afterEach(() => restore());
   useSops();

@@ -22,7 +22,7 @@ describe('driver/stack/settings: settings of one run (--set)', () => {
 
   it('do not reach what the program builds, such as the storage pools of Piraeus', () => {
     const overrides = settingsFrom(['linstor.storagePool=other', 'rollout.leaseNamespace=other']);
-    assert.deepEqual(inRun(production(), { overrides }), production());
+    assert.deepEqual(inRun(production(), { instead: { overrides } }), production());
   });
 
   it('do not change other settings', () => {

@@ -46,7 +46,10 @@ export function testFirstRollout(engine: EngineLab): void {
       setKey(engine, 'releases.b', RELEASE);
       for (const node of REPLACED) setKey(engine, `nodes.${node}.release`, 'b');
       const before = generations(engine);
-      const up = await engine.pulumi(['up', '--yes', '--skip-preview'], runEnvironment({ planOnly: true }));
+      const up = await engine.pulumi(
+        ['up', '--yes', '--skip-preview'],
+        runEnvironment({ preview: { planOnly: true } }),
+      );
       assert.notEqual(up.code, 0);
       assert.match(up.output, /rollout lease/);
       assert.deepEqual(generations(engine), before);

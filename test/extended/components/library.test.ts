@@ -99,7 +99,7 @@ describe('the library', function () {
   });
 
   it('does not fall back to the cluster in ~/.kube/config before etcd is restored', async () => {
-    Object.assign(process.env, runEnvironment({ beforeKubernetes: true }));
+    Object.assign(process.env, runEnvironment({ scope: { beforeKubernetes: true } }));
     await valueOf(new Cluster().kubernetesOptions.provider!.urn);
     assert.match(JSON.stringify(created.find(({ name }) => name === 'home-applications')?.inputs), /kind: Config/);
   });
@@ -151,7 +151,7 @@ describe('the library', function () {
     });
 
     it('exist, and skip the callbacks for the kubeconfig, before etcd is restored', async () => {
-      Object.assign(process.env, runEnvironment({ beforeKubernetes: true }));
+      Object.assign(process.env, runEnvironment({ scope: { beforeKubernetes: true } }));
       const cluster = new Cluster();
       assert.ok(await isUnknown(cluster.kubeconfig.apply((text) => text.trim())));
       await Promise.all([cluster.bootstrap, cluster.node('k8s-work-1').joined].map(({ urn }) => valueOf(urn)));

@@ -29,6 +29,6 @@ describe('a data disk that its VM owns, while the VM stays', () => {
       const provider = dataDiskProvider(runEnvironment(run), { endWithEngine: () => undefined });
       return (await provider.diff('w1', inputs(OLD), inputs(NEW))).changes;
     };
-    assert.deepEqual([await changesIn({ planOnly: true }), await changesIn({})], [false, true]);
+    assert.deepEqual([await changesIn({ preview: { planOnly: true } }), await changesIn({})], [false, true]);
   });
 });

@@ -98,7 +98,8 @@ describe('the guard of a VM', () => {
   });
 
   it('gives up in a run only what its plan has named', async () => {
-    const given = (id: number) => providerOn(siteWith({}), runEnvironment({ givenUp: { [id]: { holds: 'data' } } }));
+    const given = (id: number) =>
+      providerOn(siteWith({}), runEnvironment({ update: { givenUp: { [id]: { holds: 'data' } } } }));
     await given(101).delete('', inputs);
     await assert.rejects(given(102).delete('', inputs), { message: /may hold data/ });
   });

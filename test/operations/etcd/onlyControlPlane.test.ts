@@ -19,7 +19,7 @@ describe('replacing the only control plane', () => {
   beforeEach(() => {
     world = new World(['c1']);
     world.withoutLinstor = true;
-    world.env = runEnvironment({ steps: { settings: world.inputs('c1').settings } });
+    world.env = runEnvironment({ update: { steps: { settings: world.inputs('c1').settings } } });
     run = world.run('run-1');
   });
 
@@ -262,7 +262,7 @@ describe('replacing the only control plane', () => {
     });
 
     it('also while they do not answer', async () => {
-      world.env = runEnvironment({ controlPlanes: { c1: '10.0.0.1', c2: '10.0.0.2', c3: '10.0.0.3' } });
+      world.env = runEnvironment({ found: { controlPlanes: { c1: '10.0.0.1', c2: '10.0.0.2', c3: '10.0.0.3' } } });
       run = world.run('run-1');
       recreateVm();
       for (const name of ['c2', 'c3']) world.machine(name).reachable = false;

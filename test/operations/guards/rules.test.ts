@@ -105,7 +105,7 @@ describe('a question that the first step of a node asks again', () => {
       beforeNode,
     };
     const run = world.run('run-1');
-    const env = isOfRun ? runEnvironment({ planOnly: true }) : {};
+    const env = isOfRun ? runEnvironment({ preview: { planOnly: true } }) : {};
     const step = await openStep('preflight', world.inputs('w1'), { ...run.ctx, ...ctx }, { ...run.deps, env });
     const node = { lease: { wasInService }, hasVm: true, view: ClusterView.of(step) };
     return askBeforeNode(step, node as never, { rule }).then(

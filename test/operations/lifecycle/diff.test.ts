@@ -50,7 +50,7 @@ describe('the diff of a lifecycle resource', () => {
     const replace = (env: Record<string, string>) =>
       diffBracket('turn', olds, { ...olds, vm: UNKNOWN }, processes, env, memory).replaces;
     assert.throws(() => replace({}), /c1 is the only control plane.*\n.*npx prox-ops roll$/);
-    assert.deepEqual(replace(runEnvironment({ planOnly: true })), ['vm']);
+    assert.deepEqual(replace(runEnvironment({ preview: { planOnly: true } })), ['vm']);
   });
 
   it('refuses a second node in one update, with the next command', () => {
@@ -99,8 +99,8 @@ describe('the diff of a lifecycle resource', () => {
   });
 
   it('allows several nodes in the preview for a plan', () => {
-    announceReplacement('w1', memory.changed, runEnvironment({ planOnly: true }));
-    announceReplacement('w2', memory.changed, runEnvironment({ planOnly: true }));
+    announceReplacement('w1', memory.changed, runEnvironment({ preview: { planOnly: true } }));
+    announceReplacement('w2', memory.changed, runEnvironment({ preview: { planOnly: true } }));
   });
 
   it('allows every node in the destroy of the whole cluster', () => {

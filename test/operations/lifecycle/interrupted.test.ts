@@ -30,14 +30,14 @@ describe('operations/interrupted', () => {
         refuseInterrupted(world.inputs(node), { memory, open, env: {} }),
         /w1 .*step: preflight.*\n.*prox-ops roll$/,
       );
-    await refuseInterrupted(world.inputs('w1'), { memory, open, env: runEnvironment({ planOnly: true }) });
+    await refuseInterrupted(world.inputs('w1'), { memory, open, env: runEnvironment({ preview: { planOnly: true } }) });
   });
 
   it('lets adopt preview such a cluster, because without a state no command could finish that node', async () => {
     const { ctx, deps } = world.run('killed');
     await leave('turn', world.inputs('w1'), ctx, deps);
     const open = () => Promise.resolve({ kubernetes: world.kubernetes });
-    const env = runEnvironment({ isAdoptionTrial: true });
+    const env = runEnvironment({ preview: { isAdoptionTrial: true } });
     await assert.doesNotReject(refuseInterrupted(world.inputs('w1'), { memory, open, env }));
   });
 
@@ -106,7 +106,7 @@ describe('operations/interrupted', () => {
     await refuse();
     world.proxmox.vms.delete(8011);
     await assert.rejects(refuse(), /VM 8011 .*deleted.*\n.*prox-ops roll --replace w1$/);
-    await refuse(runEnvironment({ planOnly: true }));
+    await refuse(runEnvironment({ preview: { planOnly: true } }));
     // An interrupted first build has not created the VM yet.
     world.kubernetes.remove('/api/v1/nodes/w1');
     await refuse();

@@ -81,7 +81,7 @@ describe('a node without a VM', () => {
       const olds = metal('w1');
       const news = { ...olds, release: { ...olds.release, talos: 'v1.99.0' } };
       assert.throws(() => diffStep('gate', olds, news, processes, {}), /w1 has no VM.*prox-ops roll$/);
-      const installed = runEnvironment({ nodes: { w1: { isUpgraded: true } } });
+      const installed = runEnvironment({ nodes: { w1: { change: { action: 'upgrade' } } } });
       const { changes, replaces } = diffStep('gate', olds, news, processes, installed);
       assert.deepEqual([changes, replaces], [true, []]);
     });

@@ -9,7 +9,7 @@ import { expectStepError } from '../support/expectStepError';
 import { World } from '../support/world';
 
 const planned = (node: string, upTo: Harm) =>
-  runEnvironment({ isHeldToPlan: true, nodes: { [node]: { permission: { upTo } } } });
+  runEnvironment({ update: { isHeldToPlan: true }, nodes: { [node]: { permission: { upTo } } } });
 
 describe('the permission of a run', () => {
   for (const step of stepsOf('worker'))

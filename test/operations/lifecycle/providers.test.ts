@@ -57,7 +57,7 @@ describe('the provider of a lifecycle step', () => {
     });
 
     it('leaves them in the plan from which adopt makes state entries', async () => {
-      const env = runEnvironment({ isAdoptionTrial: true });
+      const env = runEnvironment({ preview: { isAdoptionTrial: true } });
       const news = withToken('first');
       assert.deepEqual(await operations.lifecycleProvider('drain', undefined, { env }).check(news, news), {
         inputs: news,

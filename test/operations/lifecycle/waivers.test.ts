@@ -25,7 +25,7 @@ describe('an accepted loss in a direct pulumi up', () => {
     };
     const identities = [inputs(stored, true), inputs(inStackFile, true)] as unknown as [IdentityInputs, IdentityInputs];
     // A preview does not ask the cluster for its lease.
-    Object.assign(process.env, runEnvironment({ planOnly: true }));
+    Object.assign(process.env, runEnvironment({ preview: { planOnly: true } }));
     await identityProvider(memory)
       .diff('', ...identities)
       .finally(() => delete process.env['PROX_OPS_RUN']);

@@ -114,7 +114,7 @@ describe('the rollout lease: its annotations', () => {
 
 describe('a preview that replaces several nodes', () => {
   it('is allowed only for the batch of the run', () => {
-    const env = runEnvironment({ batch: ['w1', 'w2'] });
+    const env = runEnvironment({ update: { batch: ['w1', 'w2'] } });
     const announced = new Set<string>();
     announceReplacement('w1', announced, env);
     announceReplacement('w2', announced, env);
@@ -142,7 +142,7 @@ describe('a batch, step by step', () => {
 
   /** An engine that the run starts. It only gets the batch through the environment. */
   function byEngine(run: Run, batch = BATCH): Run {
-    const env = runEnvironment({ batch, wholeBatch: true });
+    const env = runEnvironment({ update: { batch, wholeBatch: true } });
     return { ctx: { ...run.ctx, runId: 'run-1' }, deps: { ...run.deps, env } };
   }
 
@@ -250,7 +250,7 @@ describe('a batch, step by step', () => {
       world.proofs.set('driver', true);
       const batch = fromLease(world.lease() as never).batch ?? [];
       next = { ...world.run('next'), ctx: { ...world.run('next').ctx, batch } };
-      const env = runEnvironment({ batch, wholeBatch: true });
+      const env = runEnvironment({ update: { batch, wholeBatch: true } });
       nextEngine = { ctx: world.run('next-engine').ctx ?? {}, deps: { ...world.run('next-engine').deps, env } };
       Object.assign(nextEngine.ctx, { runId: 'next' });
       world.proofs.set('next', false);

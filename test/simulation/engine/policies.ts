@@ -140,11 +140,15 @@ function asPackProcess({ stackFile, env }: Analysis, act: () => void): void {
   // Other tests of this process set their own configuration.
   setAllConfig(parsed.config);
   // The pack validates the stack file again for each other context. It reads only these parts.
-  const { nodes = {}, releases = {}, overrides, removedHosts = [] } = runContext(env);
-  const read = Object.entries(nodes).flatMap(([name, { slot, migrated }]) =>
-    (slot ?? migrated) ? [[name, { slot, migrated }]] : [],
+  const { nodes = {}, instead: { releases = {}, overrides } = {}, found: { removedHosts = [] } = {} } = runContext(env);
+  const read = Object.entries(nodes).flatMap(([name, { slot, found: { migrated } = {} }]) =>
+    (slot ?? migrated) ? [[name, { slot, found: { migrated } }]] : [],
   );
-  const own = runEnvironment({ nodes: Object.fromEntries(read) as never, releases, overrides, removedHosts });
+  const own = runEnvironment({
+    nodes: Object.fromEntries(read) as never,
+    instead: { releases, overrides },
+    found: { removedHosts },
+  });
   const before = Object.keys(own).map((name) => [name, process.env[name]] as const);
   Object.assign(process.env, own);
   try {

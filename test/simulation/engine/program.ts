@@ -67,8 +67,8 @@ export function planFor(file: StackConfig, run: RunContext): Planned {
 /** The resources that the program describes for each node, as in components/talosNode.ts. */
 export function describeNodes(host: ProviderHost, file: StackConfig, run: RunContext): Map<string, Goal[]> {
   const { config, plan } = planFor(file, run);
-  const only = run.onlyNodes ?? [];
-  const nodes = plan.nodes.filter(({ name }) => run.onlyNodes === undefined || only.includes(name));
+  const only = run.scope?.onlyNodes ?? [];
+  const nodes = plan.nodes.filter(({ name }) => run.scope?.onlyNodes === undefined || only.includes(name));
   const ports = stepPortsOf(host.world, host.process);
   return new Map(nodes.map((node) => [node.name, goalsOf(host, ports, config, plan, node)]));
 }

@@ -126,8 +126,8 @@ export class SimulatedStack {
   private describe(process: Process, replace: string[] = []): Map<string, Goal[]> {
     const { world, file } = this.site;
     const { env } = this;
-    const { nodes = {}, releases = {}, onlyNodes = this.nodes } = runContext(env);
-    const run = { onlyNodes, nodes, releases };
+    const { nodes = {}, instead: { releases = {} } = {}, scope: { onlyNodes = this.nodes } = {} } = runContext(env);
+    const run = { scope: { onlyNodes }, nodes, instead: { releases } };
     return describeNodes({ world, process, env, replace }, file.read().config, run);
   }
 

@@ -66,7 +66,7 @@ export class WholeStack {
     { replace = [], isPreview = false }: { replace?: string[] | undefined; isPreview?: boolean },
   ) {
     const { world, file, backend } = site;
-    const { onlyNodes = [], ...run } = runContext(env);
+    const { scope: { onlyNodes = [] } = {}, ...run } = runContext(env);
     const { config, plan } = planFor(file.read().config, run);
     const text = schematicText(config, 'standard');
     world.schematics.set(idOf(text), text);
@@ -81,7 +81,7 @@ export class WholeStack {
     const names = nodes.map(({ name }) => name);
     const goals = describeNodes({ world, process, env, replace, schematic }, file.read().config, {
       ...run,
-      onlyNodes: names,
+      scope: { onlyNodes: names },
     });
     const resources =
       world.proxmox && new ProxmoxResources(world, world.proxmox, { process, env, replace, config, plan });

@@ -152,7 +152,7 @@ export class ProxmoxResources {
 
   /** Gives the chain of a node its real VM, the size of its data disk, and the hook for a system disk that was copied. */
   ofNode(goals: Goal[], node: NodePlan, schematic: string): Goal[] {
-    const { ownedDisks = [] } = nodeInRun(node.name, this.run.env);
+    const { ownedDisks = [] } = nodeInRun(node.name, this.run.env).found ?? {};
     const volumes = node.dataDisks.map(({ slot }) =>
       ownedDisks.includes(keyOf({ slot })) ? '' : (this.volumes.get(diskHolderName({ node: node.name, slot })) ?? ''),
     );

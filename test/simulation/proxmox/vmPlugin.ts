@@ -116,12 +116,13 @@ export async function previewCreation(
   node: string | undefined,
 ): Promise<void> {
   const next = withDrive(node, inputs, env);
-  if (next && runContext(env).acceptUsedIds !== true) await findLeftoverDrive(hosts.clientOf(process).writer, next);
+  if (next && runContext(env).preview?.acceptUsedIds !== true)
+    await findLeftoverDrive(hosts.clientOf(process).writer, next);
 }
 
 function withDrive(node: string | undefined, inputs: Properties, env: Process['env']): VmWithDrive | undefined {
   const { cloudInitStorage: storage, ...vm } = guardedVm(inputs);
-  const { hadDrive } = nodeInRun(node ?? vm.name, env);
+  const { hadDrive } = nodeInRun(node ?? vm.name, env).found ?? {};
   return storage === undefined ? undefined : { ...vm, storage, hadDrive };
 }
 

@@ -31,7 +31,7 @@ export function trustProxmoxCertificate(pem: string): void {
 
 /** Where the requests for this endpoint go. */
 export function endpointInUse(endpoint: string): string {
-  return runContext().proxmoxStandIn ?? endpoint;
+  return runContext().instead?.proxmoxStandIn ?? endpoint;
 }
 
 interface Probe {
@@ -127,7 +127,7 @@ async function answerTo(access: Access, method: string, path: string, timeout: n
 function send({ endpoint, token }: Access, method: string, path: string, timeout: number): Promise<HttpAnswer> {
   const url = new URL(`${endpointInUse(endpoint).replace(/\/$/, '')}/api2/json${path}`);
   const headers = { authorization: `PVEAPIToken=${token}` };
-  const { proxmoxStandInName: servername } = runContext();
+  const { proxmoxStandInName: servername } = runContext().instead ?? {};
   const options = { ...urlToHttpOptions(url), method, headers, ...(servername !== undefined && { servername }) };
   if (url.protocol === 'http:') return exchange(plainRequest, options, undefined, timeout);
   return exchange(tlsRequest, { ...options, agent }, undefined, timeout);

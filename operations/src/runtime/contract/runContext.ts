@@ -12,6 +12,8 @@ export type { ChangedInPlace, RunningCommand, StepSettings } from './runContextS
 export type RunContext = z.infer<typeof shapes.runContextShape>;
 export type NodeInRun = z.infer<typeof shapes.nodeInRunShape>;
 export type NodesInRun = Record<string, NodeInRun>;
+/** One of its parts, such as `update`. */
+export type PartOfRun<Name extends keyof RunContext> = NonNullable<RunContext[Name]>;
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -33,18 +35,32 @@ export function nodeInRun(name: string, env: Environment = process.env): Readonl
   return runContext(env).nodes?.[name] ?? {};
 }
 
-/** Later contexts win, also for each field of a node. */
+/** What this update keeps of the node, if it changes the node in place. */
+export function keptInPlace({ change }: NodeInRun): shapes.ChangedInPlace | undefined {
+  return change?.action === 'apply' ? change.kept : undefined;
+}
+
+/** Whether this is a preview for a plan. */
+export function isPlanOnly(env: Environment = process.env): boolean {
+  return runContext(env).preview?.planOnly === true;
+}
+
+const PARTS = ['instead', 'found', 'scope', 'preview', 'update'] as const;
+
+/** Later contexts win, also for each field of a part and of a node. */
 export function mergedContext(...contexts: RunContext[]): RunContext {
+  const merged = Object.assign({}, ...contexts) as RunContext;
+  for (const part of PARTS)
+    if (merged[part]) merged[part] = Object.assign({}, ...contexts.map((context) => context[part])) as object;
   const nodes: NodesInRun = {};
   for (const [name, node] of contexts.flatMap((context) => Object.entries(context.nodes ?? {})))
-    nodes[name] = { ...nodes[name], ...node };
-  return Object.assign({}, ...contexts, Object.keys(nodes).length > 0 && { nodes }) as RunContext;
+    nodes[name] = { ...nodes[name], ...node, ...(node.found && { found: { ...nodes[name]?.found, ...node.found } }) };
+  return { ...merged, ...(Object.keys(nodes).length > 0 && { nodes }) };
 }
 
 /** A run changes nothing in its plan, and passes current settings to the steps of its updates. */
 export function isOfARun(env: Environment): boolean {
-  const { planOnly, steps } = runContext(env);
-  return planOnly === true || steps !== undefined;
+  return isPlanOnly(env) || runContext(env).update?.steps !== undefined;
 }
 
 function parsed(text: string): RunContext {

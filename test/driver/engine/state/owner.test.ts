@@ -76,7 +76,7 @@ describe('a state of an earlier release, or of a killed run', () => {
 
   it('keeps the provider from the tags of a VM until it has its mark', () => {
     const marked = { ...vm, inputs: { ...vm.inputs, tags: [ownershipTag(OWNER, 101)] } };
-    assert.deepEqual(untaggedVmsIn(stateOf()), { unmarked: [101] });
+    assert.deepEqual(untaggedVmsIn(stateOf()), { found: { unmarked: [101] } });
     assert.deepEqual(untaggedVmsIn(stateOf(ENTRIES.map((one) => (one === vm ? marked : one)))), {});
   });
 

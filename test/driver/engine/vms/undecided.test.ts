@@ -45,7 +45,7 @@ describe('notes that pulumi refresh has read from a VM whose node has an encrypt
     };
     const stack = { name: 'home', workspace: { workDir, envVars: {} }, ports };
     const { nodes } = await undecidedIn(stack as never, { resources: () => entries, ofNode: () => entries } as never);
-    return nodes?.['c1']?.undecided;
+    return nodes?.['c1']?.found?.undecided;
   }
 
   it('are no reason to replace it', async () => assert.deepEqual(await ignoredWith('first'), ['description']));

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { lacksGuard, refuseUnguarded } from '../../../../operations/src/lifecycle/diff';
 import type { ClusterAccess } from '../../../../operations/src/runtime/contract/contract';
 import { DEFAULT_SETTINGS, guardedPools } from '../../../../operations/src/runtime/contract/settings';
-import { type RunContext, runEnvironment } from '../../../../operations/src/runtime/contract/runContext';
+import { runEnvironment, type StepSettings } from '../../../../operations/src/runtime/contract/runContext';
 import { withStepSettings } from '../../../../operations/src/step/step';
 import { World } from '../../support/world';
 
@@ -14,7 +14,7 @@ const made = (linstor: ClusterAccess['linstor'], pool: string) => {
   const settings = { ...DEFAULT_SETTINGS, linstorStoragePool: pool };
   return { ...inputs, settings, access: { ...access, ...(linstor && { linstor }) } };
 };
-const run = (steps: NonNullable<RunContext['steps']>) => runEnvironment({ steps });
+const run = (steps: StepSettings) => runEnvironment({ update: { steps } });
 
 describe('operations/stepSettings', () => {
   it('leaves the settings that a resource was created with, when no run passes others', () => {
@@ -58,7 +58,7 @@ describe('operations/stepSettings', () => {
     for (const before of [made(undefined, 'thick'), off]) assert.equal(lacksGuard(before, now), true);
     for (const after of [off, now]) assert.equal(lacksGuard(now, after), false);
     assert.throws(() => refuseUnguarded('w1', {}), /w1 .*LINSTOR guard.*\n.*npx prox-ops roll$/);
-    refuseUnguarded('w1', runEnvironment({ planOnly: true }));
+    refuseUnguarded('w1', runEnvironment({ preview: { planOnly: true } }));
     refuseUnguarded('w1', run({ settings: now.settings, linstor: LINSTOR }));
   });
 });

@@ -9,6 +9,7 @@ import {
   isVmGone,
   partOf,
   keepsRelease,
+  changesMembers,
 } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** @param changes with control planes first. */
@@ -75,9 +76,9 @@ export function ownNodeLast<T extends PlannerChange>(nodes: T[], own: string | u
 export function firstOfEachKind<T extends PlannerChange>(changes: T[], { rollout, nodes }: StackConfig): T[] {
   const [watchOf, proven] = [watchTimes(rollout), new Set<string>()];
   return changes.map((change) => {
-    const { name, role, action, differences } = change;
+    const { name, role, differences } = change;
     // No checks run for a node that joins for the first time, or leaves for good.
-    if (action === 'add' || action === 'remove') return change;
+    if (changesMembers(change)) return change;
     const kind = `${role} ${nodes[name]?.variant}`;
     if (!changesSettings(change)) return { ...change, watch: watchOf(`${kind} ${partOf(change) ?? 'release'}`) };
     const unproven = differencesOfKind(differences, 'setting').filter(({ effect }) => effect === 'unproven');

@@ -2,7 +2,13 @@ import type { PlannerChange } from '../../config/planner/change';
 import { methodOf, type Difference, type SizeChange } from '../../config/planner/differences';
 import { reasonOf } from '../../config/planner/reasons';
 import { topProperty } from '../../config/planner/vmProperties';
-import { effectsOf, isVmGone, partOf, losesBegunVm } from '@prox-ops/operations/runtime/contract/nodeChange';
+import {
+  effectsOf,
+  isVmGone,
+  partOf,
+  losesBegunVm,
+  changesMembers,
+} from '@prox-ops/operations/runtime/contract/nodeChange';
 
 const PARTS = { 'control plane': 'API server, controller manager, scheduler', kubelet: 'kubelet' };
 
@@ -11,8 +17,7 @@ export function whyOf(node: PlannerChange, wordsFor: (one: Difference) => string
   const { action, differences, choice = [] } = node;
   const part = partOf(node);
   if (losesBegunVm(node)) return ['has not joined yet', 'its half-built VM is replaced'];
-  if (action === 'add' || action === 'remove')
-    return [action === 'add' ? 'has not joined yet' : 'not in the stack file'];
+  if (changesMembers(node)) return [action === 'add' ? 'has not joined yet' : 'not in the stack file'];
   const shown = differences.filter((one) => effectsOf(node).vm === 'kept' || (action !== 'finish' && isAboutVm(one)));
   const why = [...new Set(shown.flatMap(wordsFor))].map((text) => (part ? `${text}: ${PARTS[part]}` : text));
   if (isVmGone(node) && effectsOf(node).vm !== 'kept')
@@ -54,7 +59,7 @@ export function changesOf({ action, differences }: PlannerChange): string[] {
   const wordsFor = wordsAbout(differences);
   const real = differences.filter(({ kind }) => !['begun', 'boot patch'].includes(kind));
   const all = real.flatMap((one) => (one.kind === 'setting' ? `${one.name} changed` : wordsFor(one)));
-  return action === 'add' || action === 'remove' ? [] : [...new Set(all)];
+  return changesMembers({ action }) ? [] : [...new Set(all)];
 }
 
 /** Each release, schematic and host has its own template, so that is no further reason. */

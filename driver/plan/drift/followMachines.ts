@@ -25,6 +25,7 @@ import { awaitingRestart, liveSchematic, type Sides } from './sides';
 import { readsNewForm } from '@prox-ops/operations/talosForm/newParts';
 import { propertyWith, SYSTEM_DISK } from '@prox-ops/operations/vmOptions/optionTable';
 import { changeOfHost } from '@prox-ops/operations/dataDisk/fate';
+import { effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /*
  * A preview compares the stack file with the state. The planner must get how the machine differs: nothing that it has
@@ -43,7 +44,7 @@ export interface FollowedMachine {
 
 export function followMachine(node: PlannedNode, machine: FollowedMachine): PlannedNode {
   const placed = onLiveStorage(onLiveHost(node, machine), machine);
-  if (machine.sides.isOut || node.action === 'add' || node.action === 'finish') return placed;
+  if (machine.sides.isOut || effectsOf(node).vm === 'created') return placed;
   const followed = [
     withoutInstalled,
     withOtherTalos,

@@ -8,7 +8,7 @@ import { subjectOn } from '@prox-ops/operations/workloads/accepted';
 import { type Difference, differencesOfKind } from '../../../config/planner/differences';
 import type { StackConfig } from '../../../config/schema';
 import type { PlannedNode } from '../rollPlan';
-import { replacesVm, changesSettings, effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
+import { replacesVm, changesSettings, effectsOf, bootsAgain } from '@prox-ops/operations/runtime/contract/nodeChange';
 import { ACTIONS } from './actions';
 import { SIZES } from './manualChanges';
 import type { Comparison } from './compare';
@@ -97,7 +97,7 @@ function blocksDeletion(changes: PlannedNode[], { action, difference: { of } }: 
   if (action === 'holder-unreachable') return changes.some((one) => one.action !== 'apply');
   const [replacement] = changes.filter(replacesVm);
   // The machine would not return with its disks.
-  const stops = changes.some((one) => ['reboot', 'power cycle'].includes(effectsOf(one).boot));
+  const stops = changes.some(bootsAgain);
   if (stops && of === 'disk' && action !== undefined && ACTIONS[action].beforeStart) return true;
   if (!replacement || action === undefined) return false;
   const isOfDataDisk = of === 'disk' && action !== 'unused-disk' && action !== 'detach-system-disk';
@@ -106,7 +106,7 @@ function blocksDeletion(changes: PlannedNode[], { action, difference: { of } }: 
 
 /** A restart and a replacement give a data disk back to its holder. */
 function isProtectedBy(changes: PlannedNode[], { action, ways }: ManualChange): boolean {
-  const stops = changes.some((one) => one.action === 'restart' || replacesVm(one));
+  const stops = changes.some((one) => effectsOf(one).boot === 'power cycle' || replacesVm(one));
   return action === 'move-data-disk' && stops && ways.keep?.command !== undefined;
 }
 

@@ -7,7 +7,7 @@ import { etcdOf } from '../../../config/releases/etcd';
 import type { StackConfig } from '../../../config/schema';
 import { firstOfSeparateUpgrades } from '../../../config/planner/planner';
 import type { PlannedNode } from '../rollPlan';
-import { changesSettings, deletesVm } from '@prox-ops/operations/runtime/contract/nodeChange';
+import { deletesVm, getsNewVm } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 const { warning } = findingsAbout('version');
 
@@ -21,7 +21,7 @@ export function etcdPathFindings(view: EtcdView, config: StackConfig, nodes: Etc
     const before = versions.cluster;
     const about = { node: name, object: 'etcd' };
     if (deletesVm({ action })) versions.leave(name);
-    const keepsEtcd = action === 'remove' || action === 'kubernetes' || changesSettings({ action });
+    const keepsEtcd = action !== 'upgrade' && !getsNewVm({ action });
     const own = keepsEtcd ? undefined : etcdOf(config, name, to);
     if (own !== undefined && !versions.start(name, own)) return etcdTooOld(name, to, own, versions.cluster);
     if (!isOlderEtcd(before, versions.cluster)) return [];

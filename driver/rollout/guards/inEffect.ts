@@ -13,6 +13,7 @@ import { messageOf } from '../../run/exit';
 import type { Result } from '../common/outcome';
 import type { Session } from '../common/run';
 import { StackView } from '../../engine/view';
+import { changesMembers } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /**
  * Asks the machines at the end of a run, because an update can succeed without an effect. A machine that does not answer is
@@ -63,7 +64,7 @@ export function unlessUnapplied(result: Result, findings: Finding[]): Result {
 /** A node may also differ in what this run has left alone, like a manual change. */
 function wasPlanned(left: NodeDifference, { name, action, differences }: PlannedNode, plan: Plan): boolean {
   if (left.node !== name) return false;
-  if (left.setting === 'node') return action === 'add' || action === 'remove';
+  if (left.setting === 'node') return action !== undefined && changesMembers({ action });
   if (left.of === 'configuration') return differencesOfKind(differences, 'setting').length > 0 && wasShown(left, plan);
   return differences.some((difference) => isAbout(left, difference));
 }

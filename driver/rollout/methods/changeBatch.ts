@@ -10,7 +10,6 @@ import { procedureRun, type PositionInRun } from '../node/procedureRun';
 import { repeatAllSteps } from './repeatInterruptedLeave';
 import { withRollback } from './rollback';
 import { type Run, withBatch } from '../common/run';
-import { changesSettings } from '@prox-ops/operations/runtime/contract/nodeChange';
 
 /** Runs the procedure with the method of the planned action. Only replacements share a batch. */
 export function changeBatch(given: Run, nodes: PlannedNode[], place: PositionInRun, limit = 1): Promise<Ending> {
@@ -34,10 +33,23 @@ async function runProcedure(given: Run, nodes: PlannedNode[], place: PositionInR
 }
 
 async function methodOf(run: Run, node: PlannedNode): Promise<ChangeMethod[]> {
-  if (changesSettings(node)) return [await settingsMethod(run, node)];
-  if (node.action === 'upgrade') return [await talosUpgrade(run, node)];
-  if (node.action === 'kubernetes') return [await kubernetesUpdate(run, node)];
-  return replacementMethods(run, [node]);
+  switch (node.action) {
+    case 'apply':
+    case 'drain':
+    case 'reboot':
+    case 'restart':
+      return [await settingsMethod(run, node)];
+    case 'upgrade':
+      return [await talosUpgrade(run, node)];
+    case 'kubernetes':
+      return [await kubernetesUpdate(run, node)];
+    case 'replace':
+    case 'roll back':
+    case 'finish':
+    case 'add':
+    case 'remove':
+      return replacementMethods(run, [node]);
+  }
 }
 
 export function replacementMethods(run: Run, nodes: PlannedNode[]): ChangeMethod[] {

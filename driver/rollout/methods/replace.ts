@@ -2,7 +2,7 @@ import type { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { discardNewVm } from '@prox-ops/operations/lifecycle/withoutApi';
 import { cordonIfRegistered } from '@prox-ops/operations/node/cordon';
-import { replacesVm } from '@prox-ops/operations/runtime/contract/nodeChange';
+import { replacesVm, effectsOf } from '@prox-ops/operations/runtime/contract/nodeChange';
 import type { NodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
 import { STOPPED } from '@prox-ops/operations/procedure/changeNodes';
 import type { ChangeProgress } from '@prox-ops/operations/procedure/recovery';
@@ -80,7 +80,7 @@ export class Replacement extends Restorable {
     this.hasBegun = true;
     if (this.withoutApi) await this.discard();
     if (this.node.action === 'roll back') await reconcile({ stack, log, neededTemplates: [] });
-    if (this.node.action === 'finish' || this.node.action === 'add') {
+    if (effectsOf(this.node).vm === 'created') {
       const found = await readStage(stack, this.name);
       await this.startOldVm(found);
       await this.startNewVm(found);

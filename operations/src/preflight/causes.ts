@@ -40,7 +40,7 @@ export function causesIn(
 
 /** A VM that only has the node's name may be another one, so it only explains a node that is broken anyway. */
 function withVm(member: Member, lists: Lists, changes: NodeChange[]): Member {
-  const change = changes.find(({ name, action }) => name === member.name && action !== 'add' && action !== 'finish');
+  const change = changes.find((one) => one.name === member.name && effectsOf(one).vm !== 'created');
   if (change && !change.metal && lists.proxmox && !member.isGone)
     return { ...member, vm: { vmId: change.vmId, host: change.vm.host ?? change.host ?? '' }, nextHost: change.host };
   return isBroken(kubernetesNodeOf(lists, member)) ? member : { ...member, vm: undefined };
@@ -75,9 +75,15 @@ export function gatedChanges(
 }
 
 export function gatedAction(change: WithAction): NonNullable<GatedChange['does']> {
-  const { action } = change;
-  if (action === 'apply' || action === 'kubernetes' || action === 'add' || action === 'remove') return action;
-  return effectsOf(change).vm === 'kept' ? 'drain' : 'replace';
+  switch (change.action) {
+    case 'apply':
+    case 'kubernetes':
+    case 'add':
+    case 'remove':
+      return change.action;
+    default:
+      return effectsOf(change).vm === 'kept' ? 'drain' : 'replace';
+  }
 }
 
 function needsOf(change: NodeChange): ChangeRequirement[] {

@@ -17,6 +17,7 @@ import {
   isDrained,
   leavesService,
   replacesVm,
+  bootsAgain,
 } from '../../runtime/contract/nodeChange.js';
 import { refuseBlockers } from '../../runtime/findings/refusal.js';
 import { checkDataDisk } from '../../storageSteps/dataDisks.js';
@@ -74,7 +75,7 @@ export const PROXMOX_RULES = {
     beforeNode: { never: 'It blocks only if a VM is gone, and a direct update refuses to begin then.' },
   },
   'ISO before the system disk': {
-    concerns: (change) => ['reboot', 'power cycle'].includes(effectsOf(change).boot),
+    concerns: (change) => bootsAgain(change),
     beforeRun: 'by the driver',
     beforeNode: ONLY_WARNS,
   },

@@ -138,6 +138,16 @@ export function leavesService(change: WithAction): boolean {
   return isDrained(change) && effectsOf(change).service !== 'begins';
 }
 
+/** Whether the node joins the cluster for the first time, or leaves it for good. */
+export function changesMembers(change: WithAction): boolean {
+  return ['begins', 'ends'].includes(effectsOf(change).service);
+}
+
+/** Whether a machine that is kept boots again. */
+export function bootsAgain(change: WithAction): boolean {
+  return ['reboot', 'power cycle'].includes(effectsOf(change).boot);
+}
+
 /** The node is new, and no earlier run has begun a VM for it. A new physical node counts, too. */
 export function isUnbuilt({ action, vm }: WithAction & Pick<ChangedNode, 'vm'>): boolean {
   return action === 'add' && vm.name === undefined;

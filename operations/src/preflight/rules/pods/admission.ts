@@ -5,7 +5,7 @@ import { probeJob } from '../../../checks/probe/manifest.js';
 import { KubernetesError, KubernetesUnreachable, type Kubernetes } from '../../../clients/kubernetes.js';
 import { workloadOf } from '../../../workloads/objects.js';
 import { findingsAbout, type Finding, type FindingOrList } from '../../../runtime/findings/finding.js';
-import { leavesService, effectsOf } from '../../../runtime/contract/nodeChange.js';
+import { leavesService, effectsOf, changesMembers } from '../../../runtime/contract/nodeChange.js';
 import { asWarning } from '../../rescues.js';
 import { predictDrain, type Drain, deleteCommand } from './pods.js';
 import type { PreflightRequest } from '../../request.js';
@@ -94,7 +94,7 @@ async function refusedEvictions(kubernetes: Kubernetes, { node, evict }: Drain):
 
 async function refusedProbe(kubernetes: Kubernetes, { changes, settings }: PreflightRequest): Promise<FindingOrList> {
   const { probeImage: image, leaseNamespace: namespace, healthCheckTimeout } = settings;
-  const node = changes.find(({ action }) => action !== 'add' && action !== 'remove')?.name;
+  const node = changes.find((change) => !changesMembers(change))?.name;
   if (image === undefined || node === undefined) return [];
   const job = probeJob({ name: 'prox-ops-probe-plan', namespace, node, image, seconds: Math.ceil(healthCheckTimeout) });
   const error = await refusalOf(kubernetes.dryRun(`/apis/batch/v1/namespaces/${namespace}/jobs`, job));

@@ -1,6 +1,6 @@
 import { type BootsWith, nextBootFindings } from '../../../node/bootGuard.js';
 import type { Finding } from '../../../runtime/findings/finding.js';
-import { effectsOf } from '../../../runtime/contract/nodeChange.js';
+import { effectsOf, bootsAgain } from '../../../runtime/contract/nodeChange.js';
 import { type NodeChange, type PreflightRequest, keepsConfiguration } from '../../request.js';
 import type { ClusterSnapshot } from '../../snapshot.js';
 import { planKeepsDisk } from '../storage/plannedFate.js';
@@ -26,5 +26,5 @@ export function nextBoots(
 function bootsWith(change: NodeChange): BootsWith {
   if (effectsOf(change).vm !== 'kept') return 'data disks';
   if (change.action === 'reboot') return keepsConfiguration(change) ? 'all disks' : 'none';
-  return change.action === 'upgrade' || change.action === 'restart' ? 'all disks' : 'none';
+  return bootsAgain(change) ? 'all disks' : 'none';
 }

@@ -47,7 +47,7 @@ export function templateFindings(site: ProxmoxSite, prepare: PreparedTemplate[])
  */
 export function vmFindings(site: ProxmoxSite, { changes, prepare }: PreflightRequest, inProgress: string[]): Finding[] {
   const staysOnHost = ({ vmId, host, action }: NodeChange): boolean =>
-    !['add', 'finish'].includes(action) && site.guests.some((guest) => guest.vmid === vmId && guest.host === host);
+    effectsOf({ action }).vm !== 'created' && site.guests.some((guest) => guest.vmid === vmId && guest.host === host);
   return [
     changes.flatMap((change) => [
       staysOnHost(change) ? [] : hostUnavailable(site, change),

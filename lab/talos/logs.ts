@@ -9,6 +9,7 @@ export class ServiceLogs {
     ['controller-runtime', []],
     ['machined', []],
     ['kernel', []],
+    ['cri', []],
   ]);
 
   constructor(private readonly now: () => number) {}

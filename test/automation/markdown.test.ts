@@ -165,6 +165,11 @@ describe('scheduled checks', () => {
     assert.match(behind.text, /^- Talos v1\.11\.3 on w1\n- w2: schematic a\n/);
   });
 
+  it('quote no log in an issue', () => {
+    const broken = { ...report, ok: false, signs: [{ source: 'kernel', at: '', secondsAgo: 0, text: 'I/O error' }] };
+    assert.doesNotMatch(healthVerdict(broken).text, /I\/O error/);
+  });
+
   it('fail if they could not run', async () => {
     const { id, ok, text } = await resultOf('health', 'unhealthy', () => Promise.reject(new Error('no answer')));
     assert.deepEqual([id, ok], ['health', false]);

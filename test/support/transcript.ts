@@ -12,6 +12,9 @@ const VARIES = /\bwaiting\b|Watching it|pods? to evict|^ *Flux: /i;
 /** What prox-ops and kubectl print if a command takes a while. */
 const SLOW = /^[A-Z].* …$|^Waiting for /;
 
+/** What the systems report, with its indented lines. It depends on the moment at which they are asked. */
+const SIGNS = /^(?:[\d:]{8} )?What the systems report about .*\n(?:(?:[\d:]{8} )? {2}.*\n)*/gm;
+
 /** Values that differ from run to run, and their placeholders in a comparison. */
 const MASKS: [RegExp, string][] = [
   [/[─┌┬┐├┼┤└┴┘│]/g, ' '],
@@ -71,7 +74,7 @@ export class Transcript {
 export function wordingOf(transcript: string, racy?: RegExp): { text: string[]; log: string[] }[] {
   return transcript.split(/^(?=\$ )/m).map((output) => {
     // A terminal breaks a line at another word if a value is longer.
-    const joined = output.replaceAll(/\n {9,}/g, ' ');
+    const joined = output.replaceAll(/\n {9,}/g, ' ').replaceAll(SIGNS, '');
     const lines = joined.split('\n').filter((line) => !SLOW.test(line));
     const log = lines.filter((line) => TIME.test(line)).map((line) => masked(line.replace(TIME, '')));
     return {

@@ -65,8 +65,9 @@ async function versionsOf(view: StackView): Promise<Versions> {
   return compareVersions(pins, config, planCluster(config).nodes, await installedVersions(view), areOwn);
 }
 
+/** An issue may be public, and stays for good. So it has no lines of logs. */
 export function healthVerdict(report: HealthReport): Verdict {
-  return { ok: report.ok, text: markdownBlock(checksText(report)) };
+  return { ok: report.ok, text: markdownBlock(checksText({ ...report, signs: [] })) };
 }
 
 export function secretsVerdict(ages: SecretAge[], table: string): Verdict {

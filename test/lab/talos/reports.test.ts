@@ -27,8 +27,8 @@ describe('talos: what a machine reports about itself', () => {
     );
   });
 
-  it('has its memory, and the logs of the kernel and of etcd', async () => {
+  it('has its memory, and the logs of the kernel, containerd and etcd', async () => {
     assert.match(await output('read', '/proc/meminfo'), /^MemAvailable: +\d+ kB$/m);
-    for (const log of ['kernel', 'etcd']) assert.equal(await output('logs', log, '--tail', '1000'), '');
+    for (const log of ['kernel', 'cri', 'etcd']) assert.equal(await output('logs', log, '--tail', '1000'), '');
   });
 });

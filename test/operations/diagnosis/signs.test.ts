@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { parseServices } from '../../../operations/src/clients/talosServices';
 import { signsInLog } from '../../../operations/src/diagnosis/signs/logLines';
+import { exitsInRuntimeLog } from '../../../operations/src/diagnosis/signs/runtimeLog';
 import { mostTelling, type RawSign } from '../../../operations/src/diagnosis/signs/sign';
 
 const NOW = Date.parse('2030-01-01T12:00:00Z');
@@ -54,6 +55,14 @@ describe('the abnormal lines of a log', () => {
     assert.deepEqual(quotes('kubelet', lines), ['Failed to start cAdvisor: too many open files']);
   });
 
+  it('are the downloads that Talos retries', () => {
+    const lines = [
+      '[talos] service[etcd](Preparing)',
+      '[talos] retrying error: failed to pull image "etcd": not found',
+    ];
+    assert.deepEqual(quotes('Talos', lines), ['failed to pull image "etcd": not found']);
+  });
+
   it('begin with the last words of a container', () => {
     const lines = [
       'E0101 11:59:00.000000       1 run.go:72] "no certificate"',
@@ -67,6 +76,28 @@ describe('the abnormal lines of a log', () => {
       ),
       ['Error: unknown flag: --typo', '"no certificate"'],
     );
+  });
+});
+
+describe('the log of containerd', () => {
+  it('has the last recent failure of each container, in the words of each release', () => {
+    const logged: [minutes: number, msg: string][] = [
+      [50, 'CreateContainer within sandbox "5a" for name:"kube-scheduler" returns container id "aa"'],
+      [40, 'received container exit event container_id:"aa" id:"aa" pid:7 exit_status:1'],
+      [9, 'CreateContainer within sandbox "5a" for name:"kube-apiserver" returns container id "bb"'],
+      [8, 'received container exit event container_id:"bb"  id:"bb"  pid:8  exit_status:1'],
+      [
+        3,
+        'CreateContainer within sandbox "5a" for &ContainerMetadata{Name:kube-apiserver,Attempt:3,} returns container id "cc"',
+      ],
+      [2, 'TaskOOM event container_id:"cc"'],
+      [2, 'received exit event container_id:"cc" id:"cc" pid:9 exit_status:137 exited_at:{seconds:1}'],
+    ];
+    const lines = logged.map(([minutes, msg]) => JSON.stringify({ level: 'info', msg, time: ago(minutes) }));
+    const terminated = { exitCode: 137, reason: 'OOMKilled', finishedAt: new Date(ago(2)) };
+    assert.deepEqual(exitsInRuntimeLog(lines, NOW), [
+      { name: 'kube-apiserver', restartCount: 3, state: { terminated } },
+    ]);
   });
 });
 

@@ -50,6 +50,7 @@ export function logOf(world: World, vm: Vm, source: string): string[] {
   const repeated = (lines: string[] = []): string[] =>
     LOGGED.flatMap((ms) => lines.map((line) => line.replaceAll('TIME', ago(ms))));
   if (source.includes(':')) return repeated(logs[source.split(':')[1]!]?.map((line) => `TIME stderr F ${line}`));
+  if (source === 'cri') return [...exitLines(symptomsOf(world, vm), ago(90_000)), ...repeated(logs[source])];
   if (source === 'etcd') {
     const old = `{"level":"warn","ts":"${ago(LONG_AGO)}","caller":"rafthttp/stream.go:420","msg":"lost TCP streaming connection with remote peer"}`;
     return [old, old, old, ...repeated(logs[source])];
@@ -64,6 +65,18 @@ export function logOf(world: World, vm: Vm, source: string): string[] {
   ];
 }
 
+/** As containerd 2.3 logs them. */
+function exitLines({ exits = {} }: Symptoms, time: string): string[] {
+  return Object.entries(exits)
+    .flatMap(([name, { reason, exitCode }], id) => [
+      `CreateContainer within sandbox "5a" for name:"${name}"  attempt:14 returns container id "c${id}"`,
+      ...(reason === 'OOMKilled' ? [`TaskOOM event container_id:"c${id}"`] : []),
+      `received container exit event container_id:"c${id}"  id:"c${id}"  pid:2811  exit_status:${exitCode}`,
+    ])
+    .map((msg) => JSON.stringify({ level: 'info', msg, time }));
+}
+
+/** The kubelet shows Talos its pods only if an API server authorizes that. */
 export function reportedSpecs(world: World, vm: Vm): Record<string, Any[]> {
   const { exits = {}, diagnostics = [] } = symptomsOf(world, vm);
   const statusOf = (name: string): Any =>
@@ -71,7 +84,7 @@ export function reportedSpecs(world: World, vm: Vm): Record<string, Any[]> {
       ? crashing(name, exits[name], world.clock.now())
       : { phase: 'Running', containerStatuses: [{ name, ready: true, restartCount: 0, state: { running: {} } }] };
   const isDefined = world.machines.controlPlanes.isDefined(vm.name);
-  return { diagnostics, staticpodstatuses: isDefined ? STATIC_PODS.map(statusOf) : [] };
+  return { diagnostics, staticpodstatuses: isDefined && world.isApiUp() ? STATIC_PODS.map(statusOf) : [] };
 }
 
 /** The status of a pod whose only container ends after each start. */

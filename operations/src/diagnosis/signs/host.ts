@@ -46,6 +46,12 @@ export async function readHostSigns(
   ];
 }
 
+/** For a node whose VM does not run. */
+export function powerSigns(site: ProxmoxSite | undefined, member: Member): RawSign[] {
+  const guest = site && guestOf({ proxmox: { value: site } }, member);
+  return guest ? [{ source: 'Proxmox', rank: 'state', text: `VM ${guest.vmid} is stopped.` }] : [];
+}
+
 function lackOfMemory({ hosts, guests }: ProxmoxSite, guest: SiteGuest): string | undefined {
   const { memory, memoryUsed } = hosts.find(({ name }) => name === guest.host) ?? {};
   if (memory === undefined || memoryUsed === undefined) return undefined;

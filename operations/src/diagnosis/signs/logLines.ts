@@ -31,10 +31,11 @@ const REPEATS = 3;
 /** Milliseconds. A line counts for this long, unless it is fatal: what the kernel has shut down stays so until the next boot. */
 const COUNTS_FOR = 60 * 60_000;
 /** What has repeated is over if it has not happened for this long. The kubelet pauses for five minutes between two starts. */
-const OVER_AFTER = 10 * 60_000;
+export const OVER_AFTER = 10 * 60_000;
 
 /** What every client logs while the real cause keeps its server down. */
-const SYMPTOM = /connection refused|no route to host|i\/o timeout|deadline exceeded|context canceled|: EOF/;
+const SYMPTOM =
+  /connection refused|no route to host|i\/o timeout|deadline exceeded|context canceled|: EOF|Authorization error/;
 
 const LEVEL_NAMES: [RegExp, Level][] = [
   [/^(emerg|alert|crit|fatal|d?panic|f)$/i, 'fatal'],
@@ -132,7 +133,8 @@ function withFields(level: unknown, message: string, fields: Record<string, unkn
   return { level: levelOf(level), topic, text: text.filter(Boolean).join(''), at: timeOf(ts) };
 }
 
-function fieldsIn(text: string): Record<string, unknown> {
+/** Of a line of JSON. */
+export function fieldsIn(text: string): Record<string, unknown> {
   return text.startsWith('{') ? mapping(orUndefined((): unknown => JSON.parse(text))) : {};
 }
 

@@ -10,6 +10,7 @@ import { gib } from '../../systems/linstor/placement.js';
 import type { Member } from '../facts.js';
 import { describeContainer, failingContainers, hasRun } from './containers.js';
 import { abnormalLines, type LogRules, signsInLog } from './logLines.js';
+import { exitsInRuntimeLog } from './runtimeLog.js';
 import type { Ask, RawSign } from './sign.js';
 
 /* What Talos reports about a machine. It needs neither the kubelet nor the Kubernetes API. */
@@ -45,6 +46,7 @@ const SERVICES = ['etcd', 'kubelet', 'cri', 'containerd', 'apid', 'trustd'];
 /** Only the abnormal lines of these logs are of interest. */
 const MIXED: Record<string, LogRules> = {
   kernel: { source: 'kernel', rank: 'machine', countsEachError: true },
+  machined: { source: 'Talos', rank: 'program', countsEachError: true },
   [CONTROLLERS]: { source: 'Talos controller', rank: 'service', countsEachError: false },
 };
 /** The part of its memory below which a machine counts as short of it. */
@@ -57,13 +59,15 @@ export function isTalosContainer(name: string): boolean {
   return CONTROL_PLANE.includes(name);
 }
 
-/** About a dozen requests, and only one if the machine does not answer. */
+/** About a dozen requests, and only two if the machine does not answer. */
 export async function readMachineSigns(session: Session, machine: AskedMachine): Promise<MachineReport> {
   const { talos } = session;
   const { member, ask, now } = machine;
   const { address } = member;
   const answer = (await ask(() => tryRead(() => talos.machineStatus(address)))) ?? { trouble: NO_ANSWER };
   if (!('value' in answer)) {
+    const waiting = await ask(() => talos.maintenanceStatus(address), PROBE);
+    if (waiting?.stage === 'maintenance') return { signs: statusSigns(waiting), logs: [] };
     const { trouble } = answer;
     const logs = machine.failing.map((name) => ({ source: logOf(name, member), lines: [], trouble }));
     return { signs: [{ source: 'Talos', rank: 'state', text: trouble }], logs };
@@ -74,17 +78,20 @@ export async function readMachineSigns(session: Session, machine: AskedMachine):
     member.role === 'controlplane' ? failingOnControlPlane(session, machine) : [],
   ]);
   const broken = services.filter(isFailing);
-  const containers = statuses.flatMap((status) => failingContainers(status as Pod['status'], now));
+  const reported = statuses.flatMap((status) => failingContainers(status as Pod['status'], now));
+  const runtimeLog = ofControlPlane.length > 0 ? await ask(() => talos.logs(address, 'cri')) : undefined;
+  const logged = exitsInRuntimeLog(runtimeLog ?? [], now).filter(({ name }) => isTalosContainer(name));
+  const containers = [...new Map([...reported, ...logged].map((one) => [one.name, one])).values()];
   const failing = new Set([
     ...machine.failing,
     ...broken.map(({ name }) => name).filter((name) => SERVICES.includes(name)),
-    // It downloads the image of a service.
-    ...(broken.some(({ state }) => state === 'Preparing' || state === 'Failed') ? ['machined'] : []),
     ...ofControlPlane,
     ...containers.flatMap((one) => (hasRun(one) && isTalosContainer(one.name) ? one.name : [])),
   ]);
   // An etcd that answers may still be why all else is slow.
-  const names = new Set([...Object.keys(MIXED), ...(member.role === 'controlplane' ? ['etcd'] : []), ...failing]);
+  const names = new Set(['kernel', CONTROLLERS, ...(member.role === 'controlplane' ? ['etcd'] : []), ...failing]);
+  // It downloads the image of a service.
+  if (broken.some(({ state }) => state === 'Preparing' || state === 'Failed')) names.add('machined');
   const lacksEtcd = failing.has('etcd') && !services.some(({ name }) => name === 'etcd');
   const more = await fewAtOnce(
     [

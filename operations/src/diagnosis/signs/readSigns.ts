@@ -10,7 +10,7 @@ import { OVER } from '../../runtime/time/waiting.js';
 import { guestOf, type Member } from '../facts.js';
 import { addressSigns, type ArpTables, type AskedAddress, readArpTables, readMacs } from './addresses.js';
 import { failingContainers, hasRun } from './containers.js';
-import { readHostSigns } from './host.js';
+import { powerSigns, readHostSigns } from './host.js';
 import { conditionSigns, eventSigns, isTalosOwn, podSigns, podsOn, unreadLogs } from './kubernetes.js';
 import { type LogEnd, readMachineSigns } from './machine.js';
 import { type Ask, mostTelling, type RawSign, safeText, type Sign } from './sign.js';
@@ -234,8 +234,16 @@ async function readNode(
   const ofKubernetes = off
     ? []
     : [...podSigns(others, now), ...conditionSigns(node), ...eventSigns(member.name, pods, events, now)];
+  // The caller has said why a node that it knows to be unreachable is down.
+  const isNews = off && !request.unreachable?.includes(member.name);
   return {
-    signs: [...ofHost, ...ofAddress, ...machine.signs, ...ofKubernetes],
+    signs: [
+      ...ofHost,
+      ...(isNews ? powerSigns(lists.site, member) : []),
+      ...ofAddress,
+      ...machine.signs,
+      ...ofKubernetes,
+    ],
     logs: [...machine.logs, ...(off ? [] : unreadLogs(member.name, lists.pods ?? [], now))],
   };
 }

@@ -50,17 +50,15 @@ const CONTAINER_DUMP = /&Container\{.*\}/s;
 export function mostTelling(found: RawSign[], now: number, redact: (text: string) => string): Sign[] {
   const rankOf = ({ rank }: RawSign): number => RANKS.indexOf(rank);
   const distinct = [...new Map(found.map((one) => [`${one.source} ${one.text}`, one])).values()];
-  const bySource = Map.groupBy(
-    distinct.toSorted((a, b) => rankOf(a) - rankOf(b)),
-    ({ source }) => source,
-  );
+  const ranked = distinct.toSorted((a, b) => rankOf(a) - rankOf(b));
+  const bySource = Map.groupBy(ranked, ({ source }) => source);
   return [...bySource.values()]
     .flatMap((own) =>
       own.slice(0, MOST_OF_SOURCE).map((one, index) => ({ one, score: rankOf(one) + LOWER_BY * index })),
     )
     .toSorted((a, b) => a.score - b.score)
     .slice(0, MOST_SIGNS)
-    .toSorted((a, b) => rankOf(a.one) - rankOf(b.one))
+    .toSorted((a, b) => ranked.indexOf(a.one) - ranked.indexOf(b.one))
     .map(({ one: { source, at = NaN, text, note } }): Sign => {
       const time = Number.isNaN(new Date(at).getTime()) ? now : at;
       // A secret that is cut would no longer be recognized.

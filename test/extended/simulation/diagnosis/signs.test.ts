@@ -46,6 +46,13 @@ describe('what the systems report', () => {
     await day.followAdvice();
   });
 
+  it('has the stopped VM of an unfinished node', async () => {
+    const day = await BadDay.start();
+    day.injectAtBoot('w2', { breaks: ['power'] });
+    await day.run('reboot w2');
+    assert.deepEqual(quoted(await day.status()), ['Proxmox: VM 112 is stopped.']);
+  });
+
   it('leaves out only what is refused or never answered', async () => {
     const day = await BadDay.start();
     await day.inject('c2', OUT_OF_MEMORY.symptoms);

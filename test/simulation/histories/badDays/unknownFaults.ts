@@ -14,7 +14,7 @@ const STRANGER = '02:00:00:aa:bb:cc';
 const NO_NETWORK_PLUGIN =
   'container runtime network not ready: NetworkReady=false reason:NetworkPluginNotReady message:Network plugin returns error: cni plugin not initialized';
 
-const notReady = (message: string): Symptoms['conditions'] & {} => [
+const notReady = (message: string): NonNullable<Symptoms['conditions']> => [
   { type: 'Ready', status: 'False', reason: 'KubeletNotReady', message },
 ];
 const etcdWarns = (msg: string, fields: object): string =>
@@ -176,5 +176,3 @@ export const UNKNOWN_FAULTS = {
     fact: new RegExp(STRANGER),
   },
 } satisfies Record<string, UnknownFault>;
-
-export type UnknownFaultName = keyof typeof UNKNOWN_FAULTS;

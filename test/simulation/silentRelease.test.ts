@@ -50,6 +50,24 @@ describe('a release with which a machine does not answer', () => {
       assert.match(await causesAfter(site, 300), /release does not boot/);
     });
 
+  it('is not suspected on another computer either, which has no event log of that run', async () => {
+    const site = await killedWhileBooting();
+    site.events.length = 0;
+    assert.doesNotMatch(await causesAfter(site, 90), /release does not boot/);
+    assert.match(await causesAfter(site, 300), /release does not boot/);
+  });
+
+  it('is not suspected too early with a lease of 0.11.0, which has no time of the boot', async () => {
+    const site = await killedWhileBooting();
+    const { annotations = {} } = site.world.api.at(
+      '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/prox-ops-rollout',
+    )!.metadata;
+    assert.ok(annotations['prox-ops.io/boots-until']);
+    delete annotations['prox-ops.io/boots-until'];
+    assert.doesNotMatch(await causesAfter(site, 90), /release does not boot/);
+    assert.match(await causesAfter(site, 300), /release does not boot/);
+  });
+
   it('is reported at once if the machine returns with its previous release', async () => {
     const site = await killedWhileBooting();
     const { machines } = site.world;

@@ -19,6 +19,7 @@ import type { StackView, StackAndState } from '../../engine/view';
 import type { ReadableStack } from '../../engine/state/directRead';
 import type { LoggedEvent } from '../../run/events';
 import { dataMountsIn } from '../../engine/state/dataMounts';
+import { BOOTS_WITHIN } from '@prox-ops/operations/methods/inPlace/bootEntry';
 
 /** The facts about the nodes of the state. @throws CommandError without the cluster's credentials. */
 export async function readClusterFacts(
@@ -36,13 +37,13 @@ export async function readClusterFacts(
     hasFailedBothReleases: halfReplaced.includes(member.name) && hasFailedBothReleases(events, member.name),
   }));
   const installations: ClusterInState['installations'] = async (read) => {
+    const now = clusterPorts(stack).clock.now();
     const found =
       'value' in read.kubernetes ? installationsInLease(stack, read.lease) : installationsIn(await readEvents());
     // These are getting a new VM.
     for (const name of halfReplaced) found.delete(name);
-    const [logged, now] = [found.size > 0 ? await readEvents() : [], clusterPorts(stack).clock.now()];
     return new Map(
-      [...found].map(([name, installed]) => [name, { installed, mayStillBoot: mayStillBoot(logged, name, now) }]),
+      [...found].map(([name, { installed, bootsUntil }]) => [name, { installed, mayStillBoot: now < bootsUntil }]),
     );
   };
   const settings = { ...settingsOfSteps(stack, config), ...dataMountsIn(state) };
@@ -116,36 +117,44 @@ function etcdQuotaOf(state: StackState, members: Member[]): number | undefined {
     .find((bytes) => bytes > 0);
 }
 
-/**
- * The Talos release that an unfinished upgrade has installed, by node. It is empty where the version is not known. The lease has
- * it. Without the Kubernetes API, the event logs of this machine do: see `installationsIn`.
- */
-function installationsInLease(stack: ReadableStack, lease: Lists['lease']): Map<string, string> {
+/** What an unfinished upgrade has installed. */
+interface Installation {
+  /** The Talos release. Empty if it is not known. */
+  installed: string;
+  /** See `NodeInProgress`. */
+  bootsUntil: number;
+}
+
+/** By node. Without the Kubernetes API, no machine can read the lease, and only `installationsIn` is left. */
+function installationsInLease(stack: ReadableStack, lease: Lists['lease']): Map<string, Installation> {
   const [own, other] = [clusterPorts(stack).deps.processes.self(), lease?.process];
   const isOwn = other?.host === own.host && other.pid === own.pid;
   // Another run still waits for the machine.
   if (!isOwn && isActive(stack, lease)) return new Map();
   const begun = (lease?.inProgress ?? []).filter(({ installBoot }) => installBoot);
-  return new Map(begun.map(({ node, defaultEntry: entry }) => [node, entry && 'talos' in entry ? entry.talos : '']));
+  // A lease of 0.11.0 has only the time at which its run was last heard of.
+  const ofEarlierRelease = (lease?.renewedAt ?? 0) + BOOTS_WITHIN;
+  return new Map(
+    begun.map(({ node, defaultEntry: entry, bootsUntil = ofEarlierRelease }) => [
+      node,
+      { installed: entry && 'talos' in entry ? entry.talos : '', bootsUntil },
+    ]),
+  );
 }
 
-/** Milliseconds for which a machine may be silent after its installation without being suspected. */
-const BOOTS_WITHIN = 5 * 60_000;
-
-/** Whether a run still waits for the machine, or was killed a moment ago while it did. @param events oldest first. */
-function mayStillBoot(events: readonly LoggedEvent[], name: string, now: number): boolean {
-  const steps = events.filter((event) => 'node' in event && event.node === name && event.type !== 'progress');
-  const last = steps.at(-1);
-  if (last?.type !== 'phase.started' || last.phase !== 'change') return false;
-  const heard = events.findLast((event) => 'node' in event && event.node === name) ?? last;
-  return now - Date.parse(heard.at) < BOOTS_WITHIN;
+/** A machine may boot while a run waits for it, or if that run was killed a moment ago. @param events oldest first. */
+function bootsUntilIn(events: readonly LoggedEvent[], name: string): number {
+  const own = events.filter((event) => 'node' in event && event.node === name);
+  const last = own.findLast(({ type }) => type !== 'progress');
+  if (last?.type !== 'phase.started' || last.phase !== 'change') return 0;
+  return Date.parse((own.at(-1) ?? last).at) + BOOTS_WITHIN;
 }
 
 /** These outcomes leave a change unfinished. */
 const OPEN = ['unfinished', 'refused', 'locked'];
 
 /** @param events oldest first. */
-function installationsIn(events: readonly LoggedEvent[]): Map<string, string> {
+function installationsIn(events: readonly LoggedEvent[]): Map<string, Installation> {
   const installed = new Map<string, string>();
   const pulled = new Set<string>();
   let upgrades: { name: string; to: string }[] = [];
@@ -159,7 +168,7 @@ function installationsIn(events: readonly LoggedEvent[]): Map<string, string> {
     const { to } = upgrades.find(({ name }) => name === event.node) ?? {};
     if (to !== undefined && event.phase === 'change' && pulled.has(event.node)) installed.set(event.node, to);
   }
-  return installed;
+  return new Map([...installed].map(([name, to]) => [name, { installed: to, bootsUntil: bootsUntilIn(events, name) }]));
 }
 
 /** Whether a change and its rollback have both stopped at the first configuration of a new VM. @param events oldest first. */

@@ -60,6 +60,8 @@ export interface NodeInProgress {
   savedBoot?: string;
   /** The boot in which the installation of a Talos release was begun. The next boot may start that release. */
   installBoot?: string;
+  /** Until this time, in milliseconds since the epoch, a machine that does not answer may still be in that next boot. */
+  bootsUntil?: number;
   /** What proves after that boot that the machine runs its default boot entry: its release, or its boot id. */
   defaultEntry?: TalosBuild | { boot: string } | undefined;
   /** `roll --replace` has asked for a new VM, and the node has not joined since. No plan would show that. */
@@ -145,6 +147,7 @@ const PARTS = [
   ['prox-ops.io/notes', 'notes'],
   ['prox-ops.io/undo', 'undo'],
   ['prox-ops.io/install-boot', 'installBoot'],
+  ['prox-ops.io/boots-until', 'bootsUntil'],
   ['prox-ops.io/default-entry', 'defaultEntry'],
   ['prox-ops.io/wants-new-vm', 'wantsNewVm'],
 ] as const satisfies [string, keyof NodeInProgress][];

@@ -7,6 +7,9 @@ import { refusalsAbout } from '../../runtime/findings/refusal.js';
 import { aboutNode } from '../../runtime/findings/subject.js';
 import type { Step } from '../../step/step.js';
 
+/** Milliseconds for which a machine may not answer after its installation without being suspected. */
+export const BOOTS_WITHIN = 5 * 60_000;
+
 const refusal = refusalsAbout('node');
 
 /*
@@ -50,8 +53,15 @@ export async function prepareNotes(
     earlier !== undefined && 'talos' in earlier && earlier.talos === talos && earlier.schematic === schematic;
   const isProvable = upgrade !== undefined && (isFirst ? await runsNoneOf(step, [upgrade]) : isRepeated(upgrade));
   const defaultEntry = isProvable ? { talos: upgrade.talos, schematic: upgrade.schematic } : undefined;
+  // A run that has waited for its whole timeout suspects the release at once.
+  const bootsUntil = (): number => step.ctx.clock.now() + Math.min(BOOTS_WITHIN, step.settings.nodeReadyTimeout * 1000);
   const note = (boot: string): Promise<void> =>
-    recordProgress(step, boot === '' ? { installBoot, defaultEntry: earlier } : { installBoot: boot, defaultEntry });
+    recordProgress(
+      step,
+      boot === ''
+        ? { installBoot, defaultEntry: earlier }
+        : { installBoot: boot, defaultEntry, bootsUntil: bootsUntil() },
+    );
   return { note, isProvable, isFirst };
 }
 

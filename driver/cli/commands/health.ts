@@ -4,8 +4,6 @@ import { awaitRestored } from '@prox-ops/operations/checks/restores';
 import { awaitHealthy, CHECKS, runChecks } from '@prox-ops/operations/checks/runner';
 import { kubernetesNodesCheck, nodesCheck } from '@prox-ops/operations/cluster/nodes';
 import { userVolumesCheck } from '@prox-ops/operations/checks/userVolumes';
-import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
-import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { planCluster } from '../../../config/plan';
 import { sayResult, warn } from '../../../tools/print';
 import { settingsOfSteps } from '../../engine/access/access';
@@ -27,6 +25,8 @@ import { causeLines } from '../../show/findings';
 import { checksJson } from '../../show/json';
 import { recordedCustody } from '@prox-ops/operations/dataDisk/custody';
 import { StackView } from '../../engine/view';
+import { secrets } from '../../run/secretFilter';
+import { causesOf } from '@prox-ops/operations/diagnosis/causes';
 
 /**
  * `prox-ops health`: runs the health checks that follow each replacement, once or until they pass. Its only change is a
@@ -104,7 +104,8 @@ export async function readHealth(stack: ReadableStack, options: HealthOptions = 
     const found = await diagnoseCluster(pass);
     const isShown = ({ cause }: Diagnosed): boolean =>
       [undefined, cause.node].includes(node) || !cause.node || cause.stopsApi;
-    return { ...found, causes: found.causes.filter(isShown).map((one) => withoutOwnCommand(one, node)) };
+    const causes = node === undefined ? found.causes : secrets.clean(causesOf({ ...found.facts, showsLogsOf: node }));
+    return { ...found, causes: causes.filter(isShown) };
   };
   const before = await diagnosed(view);
   if (wait) for (const line of causeLines(before.causes)) warn(line);
@@ -129,15 +130,6 @@ function failingNodes({ checks }: DiagnosedReport): string[] {
   return checks
     .flatMap(({ result }) => (result.outcome === 'fail' && result.problems) || [])
     .flatMap(({ node }) => node ?? []);
-}
-
-/** The advice to read the logs of a node would lead back here, so what follows it comes first. */
-function withoutOwnCommand(found: Diagnosed, node: string | undefined): Diagnosed {
-  const own = proxOps(`health ${node}`);
-  const lines = found.next.text.split('\n');
-  if (!lines.some((line) => line.endsWith(own))) return found;
-  const rest = lines.map((line) => (line.endsWith(own) ? line.replace(/To .*/, '').trim() : line));
-  return { ...found, next: person(rest.filter(Boolean).join('\n')) };
 }
 
 export function healthReportText(report: Report): string {

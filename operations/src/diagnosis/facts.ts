@@ -97,6 +97,8 @@ export interface DiagnosisFacts {
   lease?: RolloutLease | undefined;
   /** Absent: it was not asked, or the cluster has no LINSTOR. */
   linstor?: Read<Satellites> | undefined;
+  /** The node whose logs the running command shows. Advice to read them would lead back to that command. */
+  showsLogsOf?: string;
   /** Bytes. Absent: the default of etcd. */
   etcdQuota?: number | undefined;
   /** The day on which our client certificates have expired, by the clock of this machine. */

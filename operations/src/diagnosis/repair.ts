@@ -27,11 +27,12 @@ export function repair(about: Case): WayOut {
   if (node.member.isRemoved && hasApi) return removalOfBrokenNode(about);
   const evidence = evidenceAgainst(about, node);
   if (!evidence) return withoutEvidence(facts, node);
-  if (node.member.metal)
-    return withText(
-      command(`see why ${node.member.name} does not work, which has no VM to replace`, 'health', node.member.name),
-      `If you cannot repair it, switch it off, remove it from the stack file, and run: ${proxOps('roll')}`,
-    );
+  const { name, metal } = node.member;
+  if (metal) {
+    const removal = `If you cannot repair it, switch it off, remove it from the stack file, and run: ${proxOps('roll')}`;
+    const logs = command(`see why ${name} does not work, which has no VM to replace`, 'health', name);
+    return facts.showsLogsOf === name ? person(removal) : withText(logs, removal);
+  }
   if (hasApi) return replacement(about, evidence);
   const lost = about.down.flatMap((one) => evidenceAgainst(about, one) ?? []);
   const later = `${withEvidence(`${evidence.node} needs a new VM`, [evidence])}. Bring the Kubernetes API back first.`;

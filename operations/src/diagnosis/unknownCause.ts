@@ -41,7 +41,11 @@ function readingLogs(facts: DiagnosisFacts, node: NodeFacts): WayOut {
   const isOnly = role === 'controlplane' && controlPlanesBesides(facts, node).length === 0;
   const mayBeStarting = isOnly && 'value' in facts.kubernetes && isReady(facts, node.member);
   const lead = mayBeStarting ? `${name} may only be starting, so try again in two minutes.` : NOT_KNOWN;
-  const logs = commandAfter(`${node.condition ? '' : `${lead} `}To read its logs`, 'health', name);
+  const said = node.condition ? [] : [lead];
+  const logs =
+    facts.showsLogsOf === name
+      ? person(said.join(''))
+      : commandAfter([...said, 'To read its logs'].join(' '), 'health', name);
   return mayBeStarting ? logs : withText(logs, restartText(facts, node));
 }
 

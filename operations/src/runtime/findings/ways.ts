@@ -24,7 +24,7 @@ export function choiceOf({ keep, undo }: Ways): WayOut {
 
 /** The same way with a further line. */
 export function withText(way: WayOut, line: string): WayOut {
-  return { ...way, text: `${way.text}\n${line}` };
+  return { ...way, text: way.text === '' ? line : `${way.text}\n${line}` };
 }
 
 /** Commands for the shell of a Proxmox host. @param purpose follows "To". */

@@ -3,6 +3,8 @@ import { ProxmoxWriter } from '@prox-ops/operations/clients/proxmox/writer';
 import { realClock } from '@prox-ops/operations/runtime/time/clock';
 import { prepareForEngine } from '@prox-ops/operations/runtime/findings/throughEngine';
 import type { ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
+import { printedProgress } from '@prox-ops/operations/runtime/contract/printedProgress';
+import type { Progress, Report } from '@prox-ops/operations/runtime/contract/progress';
 
 /** Whether a unit test has called `pulumi.runtime.setMocks`. No engine is then connected, so nothing can be changed. */
 export function hasMocks(): boolean {
@@ -26,6 +28,15 @@ export function resourceHook(
   if (!hasMocks()) return new pulumi.ResourceHook(name, withFindings, opts);
   // Every version of the SDK takes an object with this field for a hook that is registered.
   return { name, callback, opts, __pulumiResourceHook: true } as pulumi.ResourceHook;
+}
+
+/** How a hook reports its progress. @param node absent: it is about the whole run. */
+export function hookReport(node?: string): Report {
+  return (text, kind) => logProgress({ ...(node !== undefined && { node }), text, kind });
+}
+
+export function logProgress(progress: Progress): void {
+  void pulumi.log.info(printedProgress(progress));
 }
 
 /** A hook gets a secret as an output, or in a wrapper from older releases of the SDK. */

@@ -7,7 +7,7 @@ import * as pulumi from '@pulumi/pulumi';
 import type { NextMachine } from '@prox-ops/operations/runtime/contract/contract';
 import { type HarmfulStep, permissionIn, requirePermission } from '@prox-ops/operations/step/permitted';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
-import { resourceHook, awaitOutput, textIn } from './hooks';
+import { resourceHook, awaitOutput, logProgress, textIn } from './hooks';
 
 /** Hooks that let the new settings of running nodes reach one node at a time, and only as a run has planned. */
 export type SettingsGuards = Record<'beforeConfiguration' | 'beforeVm' | 'afterVm', pulumi.ResourceHook>;
@@ -64,5 +64,5 @@ function differsIn(
 function queue(): OneByOne {
   // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded only when a hook has work
   const operations = require('@prox-ops/operations/methods/settings/oneByOne') as { OneByOne: typeof OneByOne };
-  return (oneByOne ??= new operations.OneByOne({ report: (line) => void pulumi.log.info(line) }));
+  return (oneByOne ??= new operations.OneByOne({ report: logProgress }));
 }

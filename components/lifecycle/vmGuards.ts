@@ -10,7 +10,6 @@ import {
 import { spellOutAio } from '@prox-ops/operations/vm/spelledOutAio';
 import type * as VmGuard from '@prox-ops/operations/vm/vmGuard';
 import type { GuardedVm, ProxmoxAccess } from '@prox-ops/operations/vm/vmGuard';
-import { HOOK_PROGRESS } from '@prox-ops/operations/runtime/contract/progress';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import { runContext, isPlanOnly } from '@prox-ops/operations/runtime/contract/runContext';
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
@@ -20,7 +19,7 @@ import { CloneQueue } from '@prox-ops/operations/vm/cloneQueue';
 import { giveOwnSystemDisk } from '@prox-ops/operations/vm/ownSystemDisk';
 import type { VmLegacyArgs } from '@muhlba91/pulumi-proxmoxve';
 import { limitAsync } from 'es-toolkit/promise/limitAsync';
-import { awaitOutput, resourceHook, writerOf } from './hooks';
+import { awaitOutput, hookReport, resourceHook, writerOf } from './hooks';
 
 /**
  * Checks that the engine runs right before it creates or changes a VM, with `prox-ops` and with plain `pulumi up`. They are
@@ -71,7 +70,7 @@ export function vmGuards(
     const { assertComplete, assertNoOtherDisks, waitUntilChangeable } = operations();
     const [old, next] = [guardedVm(oldInputs, name), guardedVm(newInputs, name)];
     const proxmox = await access();
-    await waitUntilChangeable(proxmox, old.vmId, (message) => void pulumi.log.info(`[${old.node}] ${message}`));
+    await waitUntilChangeable(proxmox, old.vmId, hookReport(old.node));
     await finishIfBegun(proxmox, old, oldInputs);
     await assertComplete(proxmox, old);
     if (isDeepStrictEqual(disksIn(oldInputs), disksIn(newInputs))) return;
@@ -91,7 +90,7 @@ export function vmGuards(
     const image = newInputs as Record<'url' | 'nodeName' | 'datastoreId' | 'fileName', string>;
     const { url, nodeName: host, datastoreId: storage, fileName: file } = image;
     const slot = (['a', 'b'] as const).find((one) => url.includes(`/${releases[one]?.talos}/`));
-    await assertImageExists(url, slot, { report: (message) => void pulumi.log.info(HOOK_PROGRESS + message) });
+    await assertImageExists(url, slot, { report: hookReport() });
     await removeStaleImage(await access(), { host, storage, file });
   });
   let clones: CloneQueue | undefined;
@@ -100,7 +99,7 @@ export function vmGuards(
     const { vmId: template, full } = newInputs?.['clone'] as { vmId: number; full?: boolean };
     const proxmox = await access();
     clones ??= new CloneQueue(writerOf(proxmox), realClock);
-    const report = (message: string): void => void pulumi.log.info(`[${node}] ${message}`);
+    const report = hookReport(node);
     // Before it joins the queue, because the next clone does not wait long for this one to begin.
     await operations().waitUntilChangeable(proxmox, template, report);
     if (full === true) await clones.awaitTurn({ vmId, host, storage: disks[0]?.storage ?? '' });
@@ -128,7 +127,7 @@ async function prepareCreation(access: ProxmoxAccess, vm: GuardedVm): Promise<vo
   await assertIdIsFree(access, vm);
   await assertDisksAreFree(access, vm);
   const removed = await freeCloudInitDrive(access, vm, false);
-  if (removed !== undefined) await pulumi.log.info(`[${vm.node}] deleted the leftover cloud-init drive ${removed}`);
+  if (removed !== undefined) hookReport(vm.node)(`deleted the leftover cloud-init drive ${removed}`);
   await assertHostHasParts(access, vm);
 }
 

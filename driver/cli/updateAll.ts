@@ -1,5 +1,4 @@
 import { ENTRIES_NOT_INSTALLED } from '@prox-ops/operations/addOns/installation';
-import { lockWaitIn } from '@prox-ops/operations/clients/proxmox/locks';
 import { AWAITS_CNI } from '@prox-ops/operations/lifecycle/waitUntilReady';
 import { typeToken } from '@prox-ops/operations/runtime/contract/table';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
@@ -12,6 +11,7 @@ import { refuseOtherProgram } from '../rollout/guards/otherProgram';
 import { saveEtcdBeforeAdding } from '../rollout/node/newControlPlane';
 import { doing } from '../run/activity';
 import { stepText } from '../show/resourceWords';
+import { progressOf } from '../engine/pulumi/progress';
 
 /** What the engine's events have shown during the update of `up`. */
 export interface SeenInUpdate {
@@ -83,7 +83,6 @@ function logProgress(session: Session, event: EngineEvent): boolean {
     session.log.progress(text);
     session.log.noteChange();
   }
-  const lock = lockWaitIn(event.diagnosticEvent?.message ?? '');
-  if (lock !== undefined) session.log.progress(lock);
+  for (const progress of progressOf(event)) if (progress.kind === 'lock') session.log.progress(progress.text);
   return text !== undefined;
 }

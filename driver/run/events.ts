@@ -152,6 +152,7 @@ export const runEvent = z.discriminatedUnion('type', [
   event('progress', 'what a step does or waits for', {
     node: node.optional(),
     message: z.string(),
+    step: z.string().optional().describe('the step that reports it; the message begins with this name and a colon'),
     detail: z.enum(DETAILS).optional().describe('the step log leaves it out, or shows it only if the wait lasts'),
   }),
   event('node.signs', 'the change of a node has failed: what the systems report now, the most telling first', {

@@ -1,4 +1,4 @@
-import { LEFT_TO_DO } from '@prox-ops/operations/runtime/findings/leftToDo';
+import { DETAILS, type Progress, progressText } from '@prox-ops/operations/runtime/contract/progress';
 import { appendFileSync, lchownSync, mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { EVENT_VERSION, type LoggedEvent, type RunEvent } from './events';
@@ -25,6 +25,8 @@ export class RunLog {
   /** Lines that could not be written yet. */
   private unwritten = '';
   private hasNotedChange = false;
+  /** The work that steps have left to the operator, with the first node that has reported it. */
+  private readonly leftToDo = new Map<string, string>();
 
   /**
    * @param file optional: for a rescue, which must work on a read-only disk, and may run as root in another user's project.
@@ -82,6 +84,13 @@ export class RunLog {
 
   readonly progress = (message: string, node?: string): void => this.emit({ type: 'progress', node, message });
 
+  /** Logs the progress of a step or a hook. */
+  readonly report = (progress: Progress): void => {
+    const { node = 'cluster', text, kind } = progress;
+    if (kind === 'left to do' && !this.leftToDo.has(text)) this.leftToDo.set(text, node);
+    this.emit(progressEvent(progress));
+  };
+
   /** Logs a problem that does not stop the run, or what the user should do afterwards. */
   readonly notice = (subject: string, message: string): void => this.emit({ type: 'notice', subject, message });
 
@@ -95,11 +104,8 @@ export class RunLog {
 
   /** As progress, these lines would be lost among hundreds of others. */
   private repeatLeftToDo(): void {
-    for (const { node = 'cluster', message } of this.events.filter((event) => event.type === 'progress')) {
-      const [, todo] = message.split(LEFT_TO_DO);
-      const isRepeated = this.events.some((other) => other.type === 'notice' && other.message === todo);
-      if (todo !== undefined && !isRepeated) this.notice(node, todo);
-    }
+    for (const [text, node] of this.leftToDo) this.notice(node, text);
+    this.leftToDo.clear();
   }
 
   private notify(event: LoggedEvent): void {
@@ -124,6 +130,12 @@ export class RunLog {
         : undefined;
     }
   }
+}
+
+export function progressEvent(progress: Progress): RunEvent {
+  const { node, step, kind } = progress;
+  const detail = DETAILS.find((one) => one === kind);
+  return { type: 'progress', node, message: progressText(progress), ...(step && { step }), ...(detail && { detail }) };
 }
 
 /** The owner's later commands read every event log. */

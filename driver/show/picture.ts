@@ -21,8 +21,8 @@ const NOTES = 6;
 const NODE_LINES = 3;
 /** A replacement that takes this many times longer than expected is highlighted. */
 const LATE = 1.5;
-/** Step names in messages, removed because the phase already shows them. */
-const STEP = new RegExp(`^(${ALL_PHASES.join('|')}|etcd): `);
+/** These steps are left out of messages, because the phase already shows them. */
+const SHOWN_STEPS: readonly string[] = [...ALL_PHASES, 'etcd'];
 
 /** These events have the same words as in the step log. */
 const NOTED: LoggedEvent['type'][] = ['run.reconciled', 'run.interrupted', 'notice', 'stage.finished', 'run.finished'];
@@ -149,7 +149,8 @@ export class Picture {
       this.change(event.node, { phase: event.phase, phaseAt: at, detail: '' });
     } else if (event.type === 'progress') {
       const message = printable(event.message);
-      if (event.node !== undefined) this.change(event.node, { detail: message.replace(STEP, '') });
+      const shown = SHOWN_STEPS.includes(event.step ?? '') ? `${event.step}: ` : '';
+      if (event.node !== undefined) this.change(event.node, { detail: message.slice(shown.length) });
       else if (event.detail !== 'wait') this.latest = { count: (this.latest?.count ?? 0) + 1, message };
     } else if (event.type === 'node.finished') {
       this.change(event.node, { outcome: event.outcome, ms: event.ms });

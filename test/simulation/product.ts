@@ -15,6 +15,7 @@ interface Product {
   'build/config/nodes/bootConfiguration': typeof import('../../config/nodes/bootConfiguration');
   'build/config/nodes/placement': typeof import('../../config/nodes/placement');
   'build/config/nodes/variants': typeof import('../../config/nodes/variants');
+  'build/driver/api/failure': typeof import('../../driver/api/failure');
   'build/driver/cli/action': typeof import('../../driver/cli/action');
   'build/driver/cli/commands/plan': typeof import('../../driver/cli/commands/plan');
   'build/driver/cli/commands/abort': typeof import('../../driver/cli/commands/abort');

@@ -35,7 +35,7 @@ const { shutDownCluster, startCluster } = product('build/driver/features/power/c
 const { refuseCauses } = product('build/driver/rollout/guards/causes');
 const { readState } = product('build/driver/engine/state/state');
 const { CommandError } = product('build/driver/run/exit');
-const { showsChange } = product('build/driver/run/runLog');
+const { progressEvent, showsChange } = product('build/driver/run/runLog');
 const { eventText } = product('build/driver/show/text');
 const { runAbort } = product('build/driver/cli/commands/abort');
 const { runReboot } = product('build/driver/cli/commands/reboot');
@@ -396,6 +396,7 @@ export class SimulatedSite implements Site {
     };
     const unused = { listen: () => undefined, noteChange: () => undefined };
     const progress = (message: string, node?: string): void => emit({ type: 'progress', node, message } as LoggedEvent);
+    const report: RunLog['report'] = (one) => emit(progressEvent(one) as LoggedEvent);
     const reconciled = (what: string): void => emit({ type: 'run.reconciled', what } as LoggedEvent);
     const notice = (subject: string, message: string): void =>
       emit({ type: 'notice', subject, message } as LoggedEvent);
@@ -404,7 +405,7 @@ export class SimulatedSite implements Site {
       this.attached.set(node, text);
       return `${node}.log`;
     };
-    return { events, emit, reconciled, progress, notice, attach, hasChanged, ...unused } as unknown as RunLog;
+    return { events, emit, reconciled, progress, report, notice, attach, hasChanged, ...unused } as unknown as RunLog;
   }
 }
 

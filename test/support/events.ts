@@ -56,7 +56,7 @@ export function wholeRun(count: number): LoggedEvent[] {
       if (role === 'worker' && phase.startsWith('etcd')) continue;
       const ms = (place + 1) * 1000;
       events.push([clock, { type: 'phase.started', node, phase }]);
-      events.push([clock + 500, { type: 'progress', node, message: `${phase}: half way` }]);
+      events.push([clock + 500, { type: 'progress', node, step: phase, message: `${phase}: half way` }]);
       clock += ms;
       events.push([clock, { type: 'phase.finished', node, phase, ms }]);
     }

@@ -23,6 +23,7 @@ import { realClock } from '../../operations/src/runtime/time/clock';
 import { defaultCacheDirectory, ensureTools } from '../../tools/index';
 import { World } from '../operations/support/world';
 import { eventually, MINUTE } from '../real/harness';
+import { type Progress, progressLine } from '../../operations/src/runtime/contract/progress';
 
 export const GIB = 2 ** 30;
 /** Milliseconds for one boot, or one installation. It is enough with a quarter of a core. */
@@ -149,8 +150,10 @@ export class VmNode {
     world.set({ nodeReadyTimeout: STAGE / 1000 });
     world.proxmox.isOff = () => Promise.resolve(this.qemu.isOff);
     const { ctx, deps } = world.run(name);
-    const report = (line: string) =>
-      writeFileSync(join(this.folder, 'steps.log'), `${new Date().toISOString()} ${line}\n`, { flag: 'a' });
+    const report = (progress: Progress) =>
+      writeFileSync(join(this.folder, 'steps.log'), `${new Date().toISOString()} ${progressLine(progress)}\n`, {
+        flag: 'a',
+      });
     const inputs = { ...world.inputs('c1'), node: targetOf(this.plan) };
     const faked = await openStep(name, inputs, { ...ctx, clock: realClock, report }, deps);
     const step = { ...faked, session: { ...faked.session, talos: this.talos } };

@@ -140,7 +140,7 @@ export async function tearDown(
   if (plan.scope.deleted.length === 0) return plan;
   const vmIds = deletedVms(plan);
   const proxmox = await proxmoxOf(stack, config);
-  const wait = { clock: clusterPorts(stack).clock, signal, report: log.progress };
+  const wait = { clock: clusterPorts(stack).clock, signal, report: (text: string) => log.progress(text) };
   await waitForLocks(proxmox, vmIds, wait);
   if (hasProxmox(config)) await removeMemberships(proxmox.memberships, vmIds, wait);
   const progress = new ClusterProgress(log, plan.nodes, 'delete VM');

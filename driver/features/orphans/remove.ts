@@ -15,6 +15,7 @@ import { NO_CONSENT } from '@prox-ops/operations/runtime/contract/consent';
 import { ownerIn } from '../../engine/state/owner';
 import { readState, type StackState } from '../../engine/state/state';
 import { proxmoxOf } from '../../engine/access/clients';
+import { type Progress, progressLine } from '@prox-ops/operations/runtime/contract/progress';
 
 /** Kubernetes nodes are removed last, because their UUIDs prove that the other records belong to this stack. */
 const LAST = 'Kubernetes node';
@@ -93,5 +94,5 @@ async function inputsOf({ stack, config }: SurveyInput, { name, uuid, address }:
 }
 
 function contextOf({ runId, holder, log, signal }: RunSession) {
-  return { runId, holder, signal, report: log.progress };
+  return { runId, holder, signal, report: (progress: Progress) => log.progress(progressLine(progress)) };
 }

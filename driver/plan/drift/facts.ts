@@ -1,4 +1,5 @@
 import type { DiagnosisFacts, Lists, Member } from '@prox-ops/operations/diagnosis/facts';
+import { BOOTS_WITHIN } from '@prox-ops/operations/methods/inPlace/bootEntry';
 import { type ClusterInState, readFacts } from '@prox-ops/operations/diagnosis/readFacts';
 import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import { once } from 'es-toolkit/function/once';
@@ -19,7 +20,6 @@ import type { StackView, StackAndState } from '../../engine/view';
 import type { ReadableStack } from '../../engine/state/directRead';
 import type { LoggedEvent } from '../../run/events';
 import { dataMountsIn } from '../../engine/state/dataMounts';
-import { BOOTS_WITHIN } from '@prox-ops/operations/methods/inPlace/bootEntry';
 
 /** The facts about the nodes of the state. @throws CommandError without the cluster's credentials. */
 export async function readClusterFacts(

@@ -1,15 +1,9 @@
 import { type RunContext, mergedContext } from '@prox-ops/operations/runtime/contract/runContext';
-import type { Stack, EngineEvent } from '@pulumi/pulumi/automation';
-import { HOOK_PROGRESS } from '@prox-ops/operations/runtime/contract/progress';
+import type { Stack } from '@pulumi/pulumi/automation';
 import { planCluster } from '../../../config/plan';
 import { narrowsTo } from '../../../config/run/narrowing';
-import {
-  type Consents,
-  type Permissions,
-  update,
-  type UpdateOptions,
-  withoutColourCodes,
-} from '../../engine/pulumi/engine';
+import { type Consents, type Permissions, update, type UpdateOptions } from '../../engine/pulumi/engine';
+import { progressOf } from '../../engine/pulumi/progress';
 import { recordInstalledAddOns } from '../../engine/repairs/installedAddOns';
 import { loosenDependencies } from '../../engine/repairs/repairs';
 import type { StackState } from '../../engine/state/state';
@@ -96,8 +90,8 @@ export async function applyUpdate(run: Run, rollUpdate: RollUpdate): Promise<voi
     policyPacks: policyPacks.filter((pack) => !isBetweenChanges || pack !== OWN_PACK),
   };
   const withHookProgress: UpdateOptions['onEvent'] = (event) => {
-    const progress = hookProgressIn(event);
-    if (progress !== undefined) log.progress(progress);
+    // The progress of a node is logged with its phases.
+    for (const progress of progressOf(event)) if (progress.node === undefined) log.report(progress);
     rest.onEvent?.(event);
   };
   await withoutReadBack(view, { report: log.reconciled, onEvent: withHookProgress }, (onEvent) =>
@@ -144,10 +138,4 @@ async function acceptedTargets(
   });
   if (loosened.size > 0) await loosenDependencies(stack, loosened, { report: log.reconciled });
   return accepted.targets;
-}
-
-/** What a hook of the program reports while it waits, such as for the image factory. */
-export function hookProgressIn({ diagnosticEvent }: EngineEvent): string | undefined {
-  const message = withoutColourCodes(diagnosticEvent?.message ?? '');
-  return message.startsWith(HOOK_PROGRESS) ? message.slice(HOOK_PROGRESS.length) : undefined;
 }

@@ -1,14 +1,7 @@
-import { DETAILS, MARKS, type Report } from '@prox-ops/operations/runtime/contract/progress';
 import type { EngineEvent } from '@pulumi/pulumi/automation';
-import { withoutColourCodes } from '../../engine/pulumi/engine';
 import { phaseOf, type Phase, type PhaseEvent } from '../../run/phases';
 import type { RunLog } from '../../run/runLog';
-
-/** Steps print their node in front of each line, `[w1] drain: cordoned`. The event has it in a field. */
-export function stepReport(log: Pick<RunLog, 'emit'>, node: string): Report {
-  return (line, detail) =>
-    log.emit({ type: 'progress', node, message: line.replace(/^\[[^\]]+\] /, ''), ...(detail && { detail }) });
-}
+import { progressOf } from '../../engine/pulumi/progress';
 
 /** Logs the phases and the progress of one node's update, from the engine's events. */
 export class PhaseTracker {
@@ -41,7 +34,7 @@ export class PhaseTracker {
     const change = phaseOf(event);
     if (change) this.note(change);
     this.addCopied(event);
-    this.addProgress(event);
+    for (const progress of progressOf(event)) if (progress.node !== undefined) this.log.report(progress);
   }
 
   note({ phase, state }: PhaseEvent): void {
@@ -64,17 +57,5 @@ export class PhaseTracker {
     const outputs = resOutputsEvent?.metadata.new?.outputs as { found?: { copied?: string } } | undefined;
     const bytes = Number(outputs?.found?.copied ?? NaN);
     if (bytes > 0) this.log.emit({ type: 'data.copied', node: this.node, bytes });
-  }
-
-  /** While it runs, a lifecycle step prints diagnostics: `[node] step: message`. */
-  private addProgress(event: EngineEvent): void {
-    const diagnostic = event.diagnosticEvent;
-    if (diagnostic?.severity !== 'info') return;
-    for (const line of diagnostic.message.split('\n')) {
-      const detail = DETAILS.find((one) => withoutColourCodes(line).startsWith(MARKS[one]));
-      const text = withoutColourCodes(line).slice(detail ? MARKS[detail].length : 0);
-      const node = /^\[([^\]]+)\] ./.exec(text)?.[1];
-      if (node !== undefined) stepReport(this.log, node)(text, detail);
-    }
   }
 }

@@ -6,11 +6,13 @@ import type { RunLog } from '../../run/runLog';
 import { CommandError, ExitCode } from '../../run/exit';
 import { isLeaseHeldByAnotherRun } from '../common/lease';
 import { showSigns } from './failedNode';
-import { PhaseTracker, stepReport } from './phaseTracker';
+import { PhaseTracker } from './phaseTracker';
 import { isParallel, type Run, type Session } from '../common/run';
 import { clusterPorts } from '../../engine/access/ports';
 import { runContext, runEnvironment, mergedContext } from '@prox-ops/operations/runtime/contract/runContext';
 import { NOTHING } from '@prox-ops/operations/runtime/contract/permission';
+import { findingsOf } from '@prox-ops/operations/runtime/findings/refusal';
+import { findingsField } from '../../run/publishedFindings';
 
 /** The position of a batch's first node in the run, and the number of all nodes. */
 export type PositionInRun = [index: number, of: number];
@@ -20,7 +22,7 @@ type LoggedNode = Pick<RunNode, 'name' | 'from' | 'to'> & { changes?: string[] }
 export interface NodeLog {
   /** Only the first call for a node counts. */
   started: (node: string) => void;
-  ended: (node: string, ending: Ending, message?: string) => void;
+  ended: (node: string, ending: Ending, message?: string, error?: unknown) => void;
 }
 
 /** Logs the events from which the record of a run is read. @param success the outcome of a node that was changed. */
@@ -38,9 +40,10 @@ export function nodeLog(
       log.emit({ type: 'node.started', node, index: first + since.size, of, from, to, changes });
       since.set(node, Date.now());
     },
-    ended: (node, ending, message) => {
+    ended: (node, ending, message, error) => {
       const ms = Math.max(0, Date.now() - (since.get(node) ?? Date.now()));
-      log.emit({ type: 'node.finished', node, outcome: ending === 'changed' ? success : ending, ms, message });
+      const outcome = ending === 'changed' ? success : ending;
+      log.emit({ type: 'node.finished', node, outcome, ms, message, ...findingsField(findingsOf(error)) });
     },
   };
 }
@@ -95,11 +98,10 @@ export function unpermittedStepOptions(
   node: string,
   tracker = new PhaseTracker(node, log),
 ): InPlaceOptions {
-  const report = stepReport(log, node);
   const { clock, deps } = clusterPorts(stack);
   return {
     deps,
-    ctx: { runId, clock, permission: NOTHING, report, reportDetail: report, ...(signal && { signal }) },
+    ctx: { runId, clock, permission: NOTHING, report: log.report, ...(signal && { signal }) },
     onPhase: (phase, state) => tracker.note({ phase, state }),
   };
 }

@@ -6,7 +6,6 @@ import { type GuestConfig, guestPath, readConfig } from '../clients/proxmox/read
 import { ProxmoxError } from '../clients/proxmox/request.js';
 import { isProvenMissing, readStorageEntries, storageOfVolume, volumeExists } from '../clients/proxmox/volumes.js';
 import { onError } from '../runtime/errors.js';
-import { LEFT_TO_DO } from '../runtime/findings/leftToDo.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 import { ended } from '../runtime/words.js';
 import { refusalsAbout } from '../runtime/findings/refusal.js';
@@ -25,6 +24,7 @@ import {
 import { ownerByTag, withOwnershipTag } from '../clients/proxmox/ownershipTag.js';
 import { deleteVm } from '../deletion/refusal.js';
 import { NO_VM, readCustody } from './custody.js';
+import type { Report } from '../runtime/contract/progress.js';
 
 const refusal = refusalsAbout('storage');
 
@@ -111,12 +111,7 @@ async function provenToExist(api: Api, host: string, volume: string): Promise<bo
  * Makes room for the disk that the node's VM owns. Safe to repeat.
  * @returns whether the holder is still there. One on another host cannot take a disk, and is removed once it is empty.
  */
-export async function vacateHolder(
-  api: Api,
-  user: DiskUser,
-  holder: ProxmoxRow,
-  report: (message: string) => void,
-): Promise<boolean> {
+export async function vacateHolder(api: Api, user: DiskUser, holder: ProxmoxRow, report: Report): Promise<boolean> {
   const earlier = await earlierDisk(api, user, holder);
   const path = guestPath(holder);
   if (earlier) await forgetEntries(api, user, earlier.volume);
@@ -124,8 +119,9 @@ export async function vacateHolder(
     const spare = await provideSpareVm(api, { ...user, host: holder.node });
     await releaseHeldDisk(api, holder, spare);
     report(
-      `${LEFT_TO_DO}VM ${spare.vmid} (${spareVm(user).name}) keeps the earlier copy of its data disk. ` +
+      `VM ${spare.vmid} (${spareVm(user).name}) keeps the earlier copy of its data disk. ` +
         `When you no longer need that, this shows how to delete it: ${proxOps('orphans')}`,
+      'left to do',
     );
   }
   if (earlier?.is === 'without storage')

@@ -40,6 +40,7 @@ import { onHost } from '../runtime/findings/ways.js';
 import { counted, named } from '../runtime/words.js';
 import { type KnownCustody, NO_VM, requireCustody } from './custody.js';
 import { diskFate } from './fate.js';
+import type { Report } from '../runtime/contract/progress.js';
 
 const refusal = refusalsAbout('storage');
 
@@ -196,8 +197,6 @@ export async function handOver(api: Api, user: DiskUser, report: Report = () => 
   }
   return checked.map(([, { volume }]) => volume).join(', ');
 }
-
-export type Report = (message: string) => void;
 
 /**
  * How the holder would get a disk that the VM owns, whether or not the VM is replaced. Changes nothing.

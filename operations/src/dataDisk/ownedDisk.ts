@@ -11,10 +11,10 @@ import {
   moveToHolder,
   readPendingDetaches,
   refuseSnapshots,
-  type Report,
   shutDown,
 } from './handOver.js';
 import { type Api, attachedVolume, type DiskUser, fileIn, isCsiVolume, volumeOwnerId } from './holder.js';
+import type { Report } from '../runtime/contract/progress.js';
 
 const refusal = refusalsAbout('storage');
 

@@ -162,7 +162,7 @@ export async function restoreSavedEtcd(
   if (snapshot === undefined) return;
   await refuseUnreachableMembers(node, runContext(env).found?.controlPlanes ?? {}, talos(access), snapshot);
   const { name } = node;
-  const log = (line: string): void => report?.(`[${name}] etcd: ${line}`);
+  const log = (text: string): void => report?.({ node: name, step: 'etcd', text });
   const timeout = Math.max(settings.etcdTimeout, settings.nodeReadyTimeout);
   try {
     await recoverEtcd({ ...node, talos: talos(access), snapshot, timeout, clock, signal, report: log });

@@ -84,7 +84,7 @@ export function deletionGuardProvider(
         const keys = furtherDisks(doomed, live.config).map(({ key }) => key);
         const { clusterName: cluster, owner } = access;
         const user = { cluster, owner, node: guarded.node.name, vmId: doomed.vmId, host: live.row.node };
-        await saveDisks(asked.api, user, keys, (message) => realReport(`[${user.node}] ${message}`));
+        await saveDisks(asked.api, user, keys, (text, kind) => realReport({ node: user.node, text, kind }));
       }),
   });
 }

@@ -10,7 +10,6 @@ import { leaveHaRules, reportBackupJobs } from '../vm/memberships.js';
 import { fenced, acquireLease } from '../lease/rolloutLease.js';
 import { releaseWithRecord } from '../node/servedRecords.js';
 import { resetCommand } from '../node/metal.js';
-import { LEFT_TO_DO } from '../runtime/findings/leftToDo.js';
 import { refusalsAbout } from '../runtime/findings/refusal.js';
 import { aboutVm } from '../runtime/findings/subject.js';
 
@@ -44,8 +43,9 @@ async function forgetRunningMachine(step: Step): Promise<void> {
   if (linstor) await refuseReplicas(step, linstor);
   await forgetKubernetesNode(step);
   step.report(
-    `${LEFT_TO_DO}the machine and its disks are unchanged, so it would join the cluster again when it boots. ` +
+    `the machine and its disks are unchanged, so it would join the cluster again when it boots. ` +
       `Switch it off, or erase its system disk: ${resetCommand(step.node)}`,
+    'left to do',
   );
   await forgetSatellite(step);
 }

@@ -142,9 +142,11 @@ export async function leave(stepName: LifecycleStep, inputs: StepInputs, ...run:
   }
   const current = withStepSettings(inputs, deps?.env ?? process.env);
   if (await isSavedAndDeleted(current, { ...realDeps, ...deps }))
-    return reportTo(ctx)(
-      `[${inputs.node.name}] ${entryOf(stepName).leaving}: skipped, its VM was deleted and its etcd is saved`,
-    );
+    return reportTo(ctx)({
+      node: inputs.node.name,
+      step: entryOf(stepName).leaving,
+      text: 'skipped, its VM was deleted and its etcd is saved',
+    });
   await withStepError(entryOf(stepName).leaving, inputs, run, { fix: FIX, or: 'abort' }, async (opened) => {
     const { change } = opened.ctx;
     requirePermitted(opened, effectsOf(change).harm);
@@ -337,7 +339,7 @@ async function runUndo(error: unknown, undo: Reversible<unknown>['undo']): Promi
 function skipsForDestroy(name: string, inputs: StepInputs, [ctx, deps]: Run): boolean {
   const { clusterName } = inputs.access;
   if (!isTornDown(clusterName, deps?.env ?? process.env, deps?.processes)) return false;
-  reportTo(ctx)(`[${inputs.node.name}] ${name}: skipped, cluster ${clusterName} is being destroyed`);
+  reportTo(ctx)({ node: inputs.node.name, step: name, text: `skipped, cluster ${clusterName} is being destroyed` });
   return true;
 }
 

@@ -17,7 +17,8 @@ export interface Objects {
   apply(object: KubeObject, dryRun: boolean): Promise<KubeObject>;
 }
 
-export interface ManifestUpdate extends Pick<StepContext, 'clock' | 'signal' | 'report'> {
+export interface ManifestUpdate extends Pick<StepContext, 'clock' | 'signal'> {
+  report: (message: string) => void;
   kubernetes: Kubernetes;
   objects: Objects;
   /** Seconds in which no further pod is replaced. */

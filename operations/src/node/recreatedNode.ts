@@ -4,7 +4,6 @@ import { isLiving } from '../clients/podLife.js';
 import { CORDONED_BY } from '../cluster/nodes.js';
 import type { ManualMetadata, NodeInProgress } from '../lease/leaseRecord.js';
 import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
-import { LEFT_TO_DO } from '../runtime/findings/leftToDo.js';
 import { named } from '../runtime/words.js';
 import { tolerates } from '../scheduler/nodeFilters.js';
 import type { Step } from '../step/step.js';
@@ -94,8 +93,9 @@ async function reportEarlyPods(step: Step, { taints }: ManualMetadata): Promise<
     if (!taint || !isLiving(pod) || podController(pod)?.kind === 'Node') continue;
     const { namespace = 'default', name } = pod.metadata;
     step.report(
-      `${LEFT_TO_DO}the pod ${namespace}/${name} runs on the node although it does not tolerate the taint ${taintText(taint)}. ` +
+      `the pod ${namespace}/${name} runs on the node although it does not tolerate the taint ${taintText(taint)}. ` +
         `To remove it from there: kubectl delete pod -n ${namespace} ${name}`,
+      'left to do',
     );
   }
 }

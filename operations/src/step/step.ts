@@ -16,7 +16,8 @@ import { realClock } from '../runtime/time/clock.js';
 import { refusalsAbout, Refusal, type Remedy } from '../runtime/findings/refusal.js';
 import { aboutNode } from '../runtime/findings/subject.js';
 import { processLabel, type Processes, realProcesses } from '../runtime/processes/processes.js';
-import { type Detail, MARKS, type Report } from '../runtime/contract/progress.js';
+import { printedProgress } from '../runtime/contract/printedProgress.js';
+import type { Progress, Report } from '../runtime/contract/progress.js';
 import { redactor } from '../runtime/redact.js';
 import { isStopping } from '../runtime/processes/stopNote.js';
 import { until, type WaitRequest, type WaitTimeout, type Watcher } from '../runtime/time/waiting.js';
@@ -117,10 +118,7 @@ export async function openStep(
   const inputs = withControlPlanes(withStepSettings(made, deps.env), runContext(deps.env).found?.controlPlanes);
   const redact = redactor(inputs.access);
   const { node, settings } = inputs;
-  const report: Report = (message, detail) => {
-    const line = redact(`[${node.name}] ${name}: ${message}`);
-    return detail && ctx.reportDetail ? ctx.reportDetail(line, detail) : ctx.report(line);
-  };
+  const report: Report = (text, kind) => ctx.report({ node: node.name, step: name, text: redact(text), kind });
   const session = await deps.connect(inputs.access, ctx.clock);
   return { name, inputs, node, settings, session, ctx, deps, report, redact };
 }
@@ -139,8 +137,8 @@ export function withControlPlanes<T extends StepInputs>(inputs: T, members: Reco
 }
 
 /** The engine shows what a dynamic provider prints while the step runs. */
-export function realReport(line: string, detail?: Detail): void {
-  process.stdout.write(`${detail ? MARKS[detail] : ''}${line}\n`);
+export function realReport(progress: Progress): void {
+  process.stdout.write(`${printedProgress(progress)}\n`);
 }
 
 function context(given: Partial<StepContext>, deps: StepDeps): StepContext {
@@ -149,7 +147,7 @@ function context(given: Partial<StepContext>, deps: StepDeps): StepContext {
     holder: processLabel(deps.processes.self()),
     clock: realClock,
     report: realReport,
-    ...(!given.report && { reportDetail: realReport }),
+
     // One for each step: its waits add listeners, which stay when the step is abandoned.
     signal: new AbortController().signal,
     change: { action: 'replace' },

@@ -8,6 +8,7 @@ import { refusalsAbout, type Refusal } from '../runtime/findings/refusal.js';
 import { aboutNode, aboutVm } from '../runtime/findings/subject.js';
 import { ended } from '../runtime/words.js';
 import { whyNotOurs } from '../deletion/identity.js';
+import type { Report } from '../runtime/contract/progress.js';
 
 const refusal = refusalsAbout('proxmox');
 
@@ -27,7 +28,7 @@ export interface Power {
   talos: (Pick<Talos, 'machineStatus'> & TalosWriter<'shutdown'>) | undefined;
   proxmox: Proxmox | undefined;
   clock: Clock;
-  report: (message: string) => void;
+  report: Report;
   /** Checks the rollout lease before a request that changes something, if the caller holds it. */
   write: <T>(act: () => Promise<T>) => Promise<T>;
   /** Ends a wait for a lock on the VM. */

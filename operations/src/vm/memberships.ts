@@ -6,7 +6,6 @@ import type { Clock } from '../runtime/contract/contract.js';
 import type { Step } from '../step/step.js';
 import { fenced, requireLease, recordProgress } from '../lease/rolloutLease.js';
 import { messageOf, onError } from '../runtime/errors.js';
-import { LEFT_TO_DO } from '../runtime/findings/leftToDo.js';
 import { until, type PollResult } from '../runtime/time/waiting.js';
 import { restoreNotes } from './notes.js';
 import { followId } from './otherId.js';
@@ -123,7 +122,7 @@ async function restoreSaved(step: Step, saved: Memberships): Promise<void> {
   const restored = inWords(refused.length === 0 ? saved : inBoth(saved, await memberships.read(step.node.vmId)));
   if (restored !== '') step.report(`set again in Proxmox: ${restored}`);
   for (const command of refused)
-    step.report(`${LEFT_TO_DO}Proxmox refused a setting of the old VM. Run on a Proxmox host: ${command}`);
+    step.report(`Proxmox refused a setting of the old VM. Run on a Proxmox host: ${command}`, 'left to do');
 }
 
 /** Call when the machine joins, in case `NewFirewall` could not read the lease. `restoreMemberships` reports refusals. */
@@ -148,7 +147,7 @@ export async function reportBackupJobs(step: Step): Promise<void> {
   // Such a job may be meant for a guest that has taken the id.
   if (await step.session.proxmox.vm(vmId)) return;
   for (const job of await step.session.proxmox.memberships.backupJobs(vmId))
-    step.report(`${LEFT_TO_DO}Proxmox backup job ${job} still names VM ${vmId}: remove it there`);
+    step.report(`Proxmox backup job ${job} still names VM ${vmId}: remove it there`, 'left to do');
 }
 
 /**
@@ -172,7 +171,7 @@ export async function leaveHaRules(step: Step): Promise<void> {
       isEmpty ? writer.call('DELETE', path) : writer.call('PUT', `${path}?${query.toString()}`);
     const refusal = await fenced(step, send).then(() => undefined, onError([ProxmoxError], messageOf));
     if (refusal !== undefined)
-      step.report(`${LEFT_TO_DO}the HA rule ${rule} still names VM ${vmId}: remove it there (${refusal})`);
+      step.report(`the HA rule ${rule} still names VM ${vmId}: remove it there (${refusal})`, 'left to do');
     else
       step.report(
         isEmpty ? `deleted the HA rule ${rule}, which has no effect without it` : `removed from the HA rule ${rule}`,

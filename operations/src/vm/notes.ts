@@ -4,7 +4,6 @@ import { ProxmoxError } from '../clients/proxmox/request.js';
 import type { ProxmoxWriter } from '../clients/proxmox/writer.js';
 import { fenced, recordProgress } from '../lease/rolloutLease.js';
 import { orUndefined } from '../runtime/errors.js';
-import { LEFT_TO_DO } from '../runtime/findings/leftToDo.js';
 import type { Step } from '../step/step.js';
 import { OWN_DESCRIPTION } from '../vmOptions/vmOptions.js';
 import { plannedVm } from './plannedVm.js';
@@ -44,7 +43,7 @@ export async function restoreNotes(step: Step, saved: string): Promise<void> {
   // The old VM may be from before ownership tags.
   const notes = decrypt(saved, step.inputs.access.owner) ?? decrypt(saved, undefined);
   if (notes === undefined)
-    return step.report(`${LEFT_TO_DO}the notes of the old VM could not be decrypted: enter them in Proxmox again`);
+    return step.report(`the notes of the old VM could not be decrypted: enter them in Proxmox again`, 'left to do');
   if (!(await plannedVm(step))) return;
   await waitForVmLock(step);
   const description = await readDescription(step);

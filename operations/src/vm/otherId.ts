@@ -4,7 +4,6 @@ import { type BackupJob, readBackupJobs } from '../clients/proxmox/memberships.j
 import { ProxmoxError } from '../clients/proxmox/request.js';
 import { fenced, recordProgress, requireLease } from '../lease/rolloutLease.js';
 import { messageOf, onError } from '../runtime/errors.js';
-import { LEFT_TO_DO } from '../runtime/findings/leftToDo.js';
 import { refusalsAbout } from '../runtime/findings/refusal.js';
 import { type Step, successorOf } from '../step/step.js';
 import { deletesVm } from '../runtime/contract/nodeChange.js';
@@ -53,7 +52,8 @@ export async function followId(step: Step, vmIds: number[] = []): Promise<void> 
     if (refusal === undefined) step.report(`the backup job ${job.id} covers VM ${vmId}`);
     else
       step.report(
-        `${LEFT_TO_DO}the backup job ${job.id} was not corrected (${refusal}). Run on a Proxmox host: ${settingIds(job, wanted)}`,
+        `the backup job ${job.id} was not corrected (${refusal}). Run on a Proxmox host: ${settingIds(job, wanted)}`,
+        'left to do',
       );
   }
   const now = await memberships.readAll([vmId, ...former]);
@@ -68,7 +68,8 @@ async function followInHaRules(step: Step, former: number): Promise<void> {
     const refusal = await put(step, `/cluster/ha/rules/${encodeURIComponent(rule)}?${query.toString()}`);
     if (refusal !== undefined)
       step.report(
-        `${LEFT_TO_DO}the HA rule ${rule} still names VM ${former}: give it VM ${step.node.vmId} (${refusal})`,
+        `the HA rule ${rule} still names VM ${former}: give it VM ${step.node.vmId} (${refusal})`,
+        'left to do',
       );
   }
 }

@@ -19,6 +19,7 @@ import { nodeInRun } from '../runtime/contract/runContext.js';
 import { refusalsAbout } from '../runtime/findings/refusal.js';
 import { aboutVm } from '../runtime/findings/subject.js';
 import { looksLikeOurs, looksLikeOurTemplate } from '../deletion/identity.js';
+import type { Report } from '../runtime/contract/progress.js';
 
 export interface ProxmoxAccess {
   /** https://host:8006 */
@@ -172,7 +173,7 @@ function taken(vm: GuardedVm, holder: ProxmoxRow | undefined): Error {
 export async function waitUntilChangeable(
   { endpoint, token }: ProxmoxAccess,
   vmId: number,
-  report: (message: string) => void,
+  report: Report,
 ): Promise<void> {
   await outwaitVmLock(new ProxmoxClient(endpoint, token), vmId, { clock: realClock, report });
 }

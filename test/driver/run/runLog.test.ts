@@ -35,8 +35,8 @@ describe('the event log of a run', () => {
 
   it('repeats at its end, once, what a step has left to the operator', () => {
     const log = new RunLog(folder.path, 'run-1');
-    for (const line of ['uncordoned', 'left to do: run pveum', 'left to do: run pveum'])
-      log.progress(`uncordon: ${line}`, 'w1');
+    log.report({ node: 'w1', step: 'uncordon', text: 'the pod says: left to do: nothing' });
+    for (const node of ['w1', 'w2']) log.report({ node, step: 'uncordon', text: 'run pveum', kind: 'left to do' });
     log.emit({ type: 'run.finished', outcome: 'done', ms: 1, exitCode: 0 });
     const last = log.events
       .slice(3)

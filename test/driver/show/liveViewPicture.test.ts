@@ -49,7 +49,7 @@ function liveView(): string {
   const phase: Phase = 'evacuate';
   const message = 'evacuate: 2 replicas to move: 65 % of 118 GiB done (pvc-immich, pvc-mail)';
   events.push([clock + 41 * SECOND, { type: 'phase.started', node, phase }]);
-  events.push([clock + 95 * SECOND, { type: 'progress', node, message }]);
+  events.push([clock + 95 * SECOND, { type: 'progress', node, step: phase, message }]);
   const picture = new Picture();
   for (const event of timed(...events)) picture.add(event);
   return picture.text({ columns: COLUMNS, rows: 30 }, START + clock + 98 * SECOND);

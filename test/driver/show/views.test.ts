@@ -21,7 +21,12 @@ const DRAINING: RunEvent[] = [
   started(NODES),
   { type: 'node.started', node: 'k8s-ctrl-1', index: 0, of: 4, from: 'v1.11.3', to: 'v1.12.4' },
   { type: 'phase.started', node: 'k8s-ctrl-1', phase: 'drain' },
-  { type: 'progress', node: 'k8s-ctrl-1', message: 'drain: waiting: 3 of 9 pods left, PDB web/web allows none' },
+  {
+    type: 'progress',
+    node: 'k8s-ctrl-1',
+    step: 'drain',
+    message: 'drain: waiting: 3 of 9 pods left, PDB web/web allows none',
+  },
 ];
 
 const begun = (node: string): RunEvent => ({ type: 'node.started', node, index: 0, of: 4, to: 'v1.12.4' });
@@ -226,7 +231,8 @@ describe('driver/show', () => {
   it('removes control characters from messages, so that they cannot move the cursor or change colours', () => {
     const message = 'drain: \u001B[2J\u001B[31mred\r\nnext\u0007\u202E';
     const picture = new Picture();
-    for (const event of record(...DRAINING, { type: 'progress', node: 'k8s-ctrl-1', message })) picture.add(event);
+    for (const event of record(...DRAINING, { type: 'progress', node: 'k8s-ctrl-1', step: 'drain', message }))
+      picture.add(event);
     const text = picture.text({ columns: 100, rows: 24 }, START + 5000);
     assert.match(text, /: red next/);
     for (const hidden of ['\u001B[2J', '\u001B[31m', '\u0007', '\r', '\u202E']) assert.ok(!text.includes(hidden));

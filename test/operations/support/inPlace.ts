@@ -54,7 +54,7 @@ async function resultOf({ ctx }: InPlaceOptions, methodOf: (run: Run) => ChangeM
   let why: string | undefined;
   let last = new Error();
   const run: Run = {
-    report: (message, node) => (ctx?.report ?? realReport)(`[${node}] ${message}`),
+    report: (text, node) => (ctx?.report ?? realReport)({ node, text }),
     ended: (_node, _ending, message, error) => {
       why ??= message;
       last = error instanceof Error ? error : new Error(message);

@@ -12,6 +12,7 @@ import { Machine } from './machine';
 import { TestProxmox } from './proxmox';
 import { Simulated } from './simulated';
 import { STATIC_PODS, talosOf } from './talos';
+import { progressLine } from '../../../operations/src/runtime/contract/progress';
 
 export const LEASE = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/prox-ops-rollout';
 export const RELEASE = { talos: 'v1.13.0', kubernetes: 'v1.36.3', schematic: 'abc123' };
@@ -108,7 +109,12 @@ export class World {
       ...(this.withoutLinstor ? {} : { linstor }),
     };
     return {
-      ctx: { runId: id, holder: `tester@here:${id}`, clock: this.clock, report: (line) => void this.lines.push(line) },
+      ctx: {
+        runId: id,
+        holder: `tester@here:${id}`,
+        clock: this.clock,
+        report: (progress) => void this.lines.push(progressLine(progress)),
+      },
       deps: {
         connect: () => Promise.resolve(session),
         proxmox: () => proxmox,

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { mock } from 'node:test';
-import { hookProgressIn } from '../../../driver/rollout/common/update';
-import { HOOK_PROGRESS } from '../../../operations/src/runtime/contract/progress';
 import { assertImageExists } from '../../../operations/src/vm/staleImage';
 import { VirtualClock } from '../support/virtualClock';
+import { progressOf } from '../../../driver/engine/pulumi/progress';
+import { printedProgress } from '../../../operations/src/runtime/contract/printedProgress';
+import { runEnvironment } from '../../../operations/src/runtime/contract/runContext';
 
 describe('an image that the factory must build first', () => {
   afterEach(() => mock.restoreAll());
@@ -29,15 +30,9 @@ describe('an image that the factory must build first', () => {
     const [report = ''] = await wait('image/built/v1.13.9/x.raw', answers);
     assert.deepEqual(answers, []);
     assert.match(report, /image factory to build Talos v1\.13\.9/);
-    const shown = (text: string): string | undefined => {
-      const message = `<{%reset%}>${text}<{%reset%}>\n`;
-      return hookProgressIn({
-        sequence: 1,
-        timestamp: 0,
-        diagnosticEvent: { message, color: 'raw', severity: 'info' },
-      });
-    };
-    assert.deepEqual([HOOK_PROGRESS + report, report].map(shown), [report, undefined]);
+    const message = `<{%reset%}>${printedProgress({ text: report }, runEnvironment({ command: { name: 'up' } }))}<{%reset%}>\n`;
+    const diagnosticEvent = { message, color: 'raw', severity: 'info' } as const;
+    assert.deepEqual(progressOf({ sequence: 1, timestamp: 0, diagnosticEvent }), [{ text: report }]);
   });
 
   it('is refused if the factory refuses it later', () =>

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { lockWaitIn } from '../../../operations/src/clients/proxmox/locks';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { powerOff, powerOn, type Power } from '../../../operations/src/vm/machinePower';
 import { expectStepError } from '../support/expectStepError';
@@ -42,7 +41,7 @@ describe('a VM that a Proxmox backup has locked', () => {
     await step('turn');
     assert.ok(world.clock.elapsed() >= 45_000);
     assert.match(world.log, /A Proxmox backup has locked VM 8011\. Waiting up to 30 minutes[^]*all checks passed/);
-    assert.match(lockWaitIn(world.log) ?? '', /^A Proxmox backup .*8011.*'qm unlock 8011' on pve1\.$/);
+    assert.match(world.log, /A Proxmox backup .*8011.*'qm unlock 8011' on pve1\.$/m);
   });
 
   it('stops the run at the limit, before the node is cordoned', async () => {

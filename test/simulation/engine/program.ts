@@ -17,6 +17,7 @@ import type { World } from '../world/world';
 import { OWNER, PREFIX } from './backend';
 import { type Goal, type Provider, UNKNOWN } from './model';
 import { configurationProvider, vmProvider } from './providers';
+import { progressLine } from '@prox-ops/operations/runtime/contract/progress';
 
 const planning = product('build/config/plan');
 const { describeMachine, installerImage, targetOf } = planning;
@@ -93,10 +94,10 @@ function goalsOf(host: ProviderHost, ports: StepPorts, config: StackConfig, plan
   const text = (isWhole || world.settings.of(world.machines.of(name))) && world.render(config, node, installer);
   // As the hook of components/lifecycle/settingsGuards.ts.
   const guard = (): Promise<void> =>
-    new OneByOne({ clock: ports.clock, report: (line) => world.tell(line) }, ports.deps).beforeConfiguration(
-      { inputs: common, kind: role, times: config.rollout },
-      text ?? '',
-    );
+    new OneByOne(
+      { clock: ports.clock, report: (progress) => world.tell(progressLine(progress)) },
+      ports.deps,
+    ).beforeConfiguration({ inputs: common, kind: role, times: config.rollout }, text ?? '');
   const vmGoal = {
     urn: vm,
     type: VM_TYPE,
@@ -200,7 +201,12 @@ function stepProvider(
   { world, env, process }: ProviderHost,
   { clock, deps }: StepPorts,
 ): Provider {
-  const real = lifecycleProvider(step, { clock, report: (line) => world.tell(line) }, deps, process.memory);
+  const real = lifecycleProvider(
+    step,
+    { clock, report: (progress) => world.tell(progressLine(progress)) },
+    deps,
+    process.memory,
+  );
   return {
     diff: (olds, news) => {
       const { changes, replaces } = diffBracket(

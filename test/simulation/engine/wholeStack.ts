@@ -17,6 +17,7 @@ import { describeNodes, NODE_TYPE, planFor, VM_TYPE } from './program';
 import { vmProvider } from './providers';
 import { deletions, refuseBrokenState, refuseTargets, targeted } from './targets';
 import { guardProvider } from '../proxmox/deletionGuard';
+import { progressLine, type Progress } from '@prox-ops/operations/runtime/contract/progress';
 
 const { describeImage } = product('build/config/plan');
 const { schematicText } = product('build/config/nodes/variants');
@@ -251,7 +252,7 @@ export class WholeStack {
   private providerOf({ urn, type, inputs }: Entry): Pick<Provider, 'delete'> {
     const { world } = this.site;
     const { clock, deps } = stepPortsOf(world, this.process);
-    const ctx = { clock, report: (line: string) => world.tell(line) };
+    const ctx = { clock, report: (progress: Progress) => world.tell(progressLine(progress)) };
     if (type.endsWith('DeletionGuard')) return guardProvider(world, this.process);
     if (type === VM_TYPE && this.resources) return this.resources.deleter();
     if (type === VM_TYPE)

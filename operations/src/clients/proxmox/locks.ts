@@ -2,11 +2,12 @@ import type { Clock } from '../../runtime/contract/contract.js';
 import { type Refusal, refusalsAbout } from '../../runtime/findings/refusal.js';
 import { aboutVm } from '../../runtime/findings/subject.js';
 import { until } from '../../runtime/time/waiting.js';
+import type { Report } from '../../runtime/contract/progress.js';
 
 /** The provider waits as long for a clone. */
 export const LOCK_MINUTES = 30;
 const LOOK_EVERY = 2_000;
-/** Marks the line about a wait. Hooks and steps can pass only text through the engine. */
+
 const LOCK_WAIT = `Waiting up to ${LOCK_MINUTES} minutes for it to end.`;
 
 interface Lock {
@@ -19,7 +20,7 @@ interface Lock {
 interface LockWait {
   clock: Clock;
   signal?: AbortSignal | undefined;
-  report?: (message: string) => void;
+  report?: Report;
 }
 
 interface Vms {
@@ -51,7 +52,7 @@ export async function outwaitLock(read: () => Promise<Lock | undefined>, wait: L
       last = await read();
       return last ? { waiting: lockText(last) } : { done: undefined };
     },
-    onWaiting: (text) => report?.(text),
+    onWaiting: (text) => report?.(text, 'lock'),
     onTimeout: () => {
       throw stillLocked(last as Lock);
     },
@@ -63,15 +64,6 @@ export async function outwaitLock(read: () => Promise<Lock | undefined>, wait: L
 function lockText({ vmId, host, lock }: Lock): string {
   if (lock !== 'backup') return `A Proxmox task (${lock}) has locked VM ${vmId}. ${LOCK_WAIT}`;
   return `A Proxmox backup has locked VM ${vmId}. ${LOCK_WAIT} If no backup is running, run 'qm unlock ${vmId}' on ${host}.`;
-}
-
-/** The line about a wait in the output of the engine, without its prefix `[node] step:`. */
-export function lockWaitIn(output: string): string | undefined {
-  const line = output.split('\n').find((one) => one.includes(LOCK_WAIT));
-  if (line === undefined) return undefined;
-  const [before = '', after = ''] = line.split(LOCK_WAIT);
-  const [advice = ''] = /^ If no backup .*?' on [\w-]+\./.exec(after) ?? [];
-  return `${before.replace(/^.*[\]:] /, '')}${LOCK_WAIT}${advice}`;
 }
 
 /** `outwaitLock` for the VM with this id, on whatever host it is. A VM that does not exist has no lock. */

@@ -1,5 +1,5 @@
 import type { DiskRecord, DiskFate } from './diskTerms.js';
-import type { Report } from './progress.js';
+import type { Progress } from './progress.js';
 import type { OwnCheck } from './ownCheckDefinition.js';
 import type { NodePermission } from './permission.js';
 
@@ -185,10 +185,7 @@ export interface StepContext {
   /** `user@host:pid`, as shown to the operator and written into the lease. */
   holder: string;
   clock: Clock;
-  /** Reports one line of progress, without secrets. */
-  report: (message: string) => void;
-  /** Gets the lines that people rarely need. Absent: `report` gets them. */
-  reportDetail?: Report;
+  report: (progress: Progress) => void;
   signal: AbortSignal;
   /** Default: a replacement, whose guards are the strictest. The engine does not say which change a join belongs to. */
   change: StepChange;

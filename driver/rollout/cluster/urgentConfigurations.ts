@@ -5,6 +5,7 @@ import { sameName } from '@prox-ops/operations/systems/linstor/rules';
 import { OUTSIDE_KINDS } from '@prox-ops/operations/runtime/findings/causeKinds';
 import { until } from '@prox-ops/operations/runtime/time/waiting';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
+import { withNext } from '@prox-ops/operations/runtime/words';
 import type { ResourceChange } from '../../engine/pulumi/changes';
 import { UpdateError } from '../../engine/pulumi/engine';
 import { CONFIGURATION_TYPE } from '../../engine/state/state';
@@ -101,7 +102,11 @@ export async function configureBlocked(
   if (!(await configureFirst(run, urgent))) return blocked;
   const waiting = waitingNodes(context.causes).filter((name) => urgent.some(({ node }) => node === name));
   if (waiting.length > 0 && (await comeUp(run, waiting, context.config.rollout.nodeReadyTimeout))) return undefined;
-  return `${blocked}\nSince then, ${namesOf(urgent)} got a new machine configuration, which may fix this. Next: ${proxOps('roll')}`;
+  return withNext(
+    `${blocked}\nSince then, ${namesOf(urgent)} got a new machine configuration, which may fix this.`,
+    proxOps('roll'),
+    ' ',
+  );
 }
 
 /** Whether these nodes and the Kubernetes API work within that many seconds. */

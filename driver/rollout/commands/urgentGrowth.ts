@@ -4,7 +4,7 @@ import { changeNodes } from '@prox-ops/operations/procedure/changeNodes';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { Step } from '@prox-ops/operations/step/step';
-import { named } from '@prox-ops/operations/runtime/words';
+import { named, withNext } from '@prox-ops/operations/runtime/words';
 import { omit } from 'es-toolkit/object/omit';
 import { differencesNeeding, type Difference } from '../../../config/planner/differences';
 import { SUCCESS } from '../../plan/history';
@@ -51,7 +51,11 @@ export async function growBlocked(pass: PlannedPass, blockers: Finding[]): Promi
   if (stop) return exit(stop);
   const names = nodes.map(({ name }) => name);
   if (await comeUp(run, names, context.config.rollout.nodeReadyTimeout)) return planAgain(attempt);
-  const message = `The Kubernetes API does not answer, although ${named(names)} got a larger VM. Next: ${proxOps('status')}`;
+  const message = withNext(
+    `The Kubernetes API does not answer, although ${named(names)} got a larger VM.`,
+    proxOps('status'),
+    ' ',
+  );
   return exit(stopped(ExitCode.outOfService, message));
 }
 

@@ -1,7 +1,7 @@
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { openStep } from '@prox-ops/operations/step/step';
 import { readMachineCondition } from '@prox-ops/operations/methods/settings/machine';
-import { named } from '@prox-ops/operations/runtime/words';
+import { named, withNext } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { StackConfig } from '../../../config/schema';
 import { readRolloutContext, type RolloutContext } from '../../plan/rolloutContext';
@@ -61,7 +61,7 @@ export async function planUp(
   const lease = leaseIn(cluster);
   const interrupted = interruptedSettings(session, lease);
   if (lease?.inProgress.some(({ node, undo }) => interrupted.includes(node) && undo?.drained))
-    throw new Blocked(`The change of ${interrupted.join(', ')} was interrupted. Next: ${proxOps('roll')}`);
+    throw new Blocked(withNext(`The change of ${interrupted.join(', ')} was interrupted.`, proxOps('roll'), ' '));
   if (interrupted.length > 0) await revertInterrupted(session, interrupted, CLUSTER_ONLY);
   const [current, known] = interrupted.length > 0 ? await read() : [previewed, cluster];
   const { state, machines } = known;
@@ -104,7 +104,7 @@ function refuseRollout(nodes: PlannedNode[], previewed: Preview): void {
   const groups = [...Map.groupBy(ofRollout, (node) => (node.action === 'finish' ? 'replace' : verbOf(node)))];
   const what = groups.map(([verb, same]) => `${verb} ${named(namesOf(same))}`);
   if (what.length > 0)
-    throw new NeedsRollout(`This update would ${what.join(', and ')}. Next: ${proxOps('roll')}`, previewed);
+    throw new NeedsRollout(withNext(`This update would ${what.join(', and ')}.`, proxOps('roll'), ' '), previewed);
 }
 
 /** The new settings may cure a broken node. One that does not answer must not keep them from the others. */

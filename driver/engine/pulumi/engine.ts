@@ -50,14 +50,15 @@ export type Permissions = Record<string, NodePermission>;
 /** What the user has agreed to lose. Each update and destroy gets it as an argument, and refuses any other loss. */
 export interface Consents {
   /** The VMs that may be deleted, and what each may hold. */
-  confirmedDeletions?: ConfirmedDeletions | undefined;
+  confirmedDeletions: ConfirmedDeletions;
   /** The resources of the user's own program that may be deleted or replaced. */
-  confirmedLosses?: readonly UsersLoss[] | undefined;
+  confirmedLosses: readonly UsersLoss[];
 }
 
-export interface UpdateOptions extends UpdateListeners, Consents {
-  /** Called before each attempt. Between two attempts, another run may hold the stack's lock for long. */
-  beforeUpdate?: () => Promise<void>;
+export const NO_CONSENTS: Consents = { confirmedDeletions: {}, confirmedLosses: [] };
+
+/** What every call of the engine takes. */
+interface EngineOptions extends Pick<UpdateListeners, 'onEvent'> {
   /** URNs. Default: all resources. */
   targets?: string[];
   /** URNs to replace even if nothing differs. */
@@ -66,11 +67,28 @@ export interface UpdateOptions extends UpdateListeners, Consents {
   run?: RunContext;
   /** Aborting it interrupts the engine as Ctrl-C does: it finishes its current steps. */
   signal?: AbortSignal;
-  /** For the stack's update history. */
-  message?: string;
   policyPacks?: string[];
   /** URNs of resources whose violations of a policy do not count. */
   unjudged?: readonly string[];
+}
+
+/** What one update does. */
+export interface UpdateOptions extends Omit<EngineOptions, 'unjudged'>, UpdateListeners {
+  /** For the stack's update history. */
+  message: string;
+}
+
+/** With what its run adds. */
+interface PermittedUpdate extends UpdateOptions, EngineOptions, Consents {
+  permissions: Permissions;
+  /** Called before each attempt. Between two attempts, another run may hold the stack's lock for long. */
+  beforeUpdate?: () => Promise<void>;
+}
+
+interface DestroyOptions extends Pick<EngineOptions, 'targets' | 'run' | 'signal'>, UpdateListeners, Consents {
+  message?: string;
+  /** Name of the cluster if all of it is destroyed: its nodes are then not drained. */
+  cluster?: string;
 }
 
 /** A failed update or preview, with the messages of the engine and of the step that failed. */
@@ -89,7 +107,7 @@ export class UpdateError extends CommandError {
 }
 
 /** Runs a preview. Takes no lock and changes nothing. */
-export async function preview(stack: Stack, options: UpdateOptions = {}): Promise<void> {
+export async function preview(stack: Stack, options: EngineOptions = {}): Promise<void> {
   const foreignOptions = new Set<string>();
   const onEvent = (event: EngineEvent): void => {
     for (const option of foreignOptionsIn(event)) foreignOptions.add(option);
@@ -106,7 +124,7 @@ export async function preview(stack: Stack, options: UpdateOptions = {}): Promis
 /** Runs an update. Its lifecycle steps get the stack file's current settings, and refuse what is not permitted. */
 export async function update(
   stack: Stack,
-  { permissions, ...options }: UpdateOptions & { permissions: Permissions },
+  { permissions, ...options }: PermittedUpdate,
   onReconciled: (what: string) => void,
 ): Promise<void> {
   const nodes = Object.fromEntries(Object.entries(permissions).map(([name, permission]) => [name, { permission }]));
@@ -137,19 +155,15 @@ async function currentSettings(stack: Stack, state: StackState): Promise<StepSet
   };
 }
 
-/**
- * Deletes the targets. Without targets it deletes every resource that is not protected.
- * @param options.cluster name of the cluster if all of it is destroyed: its nodes are then not drained.
- */
+/** Deletes the targets. Without targets it deletes every resource that is not protected. */
 export async function destroy(
   stack: Stack,
-  { cluster, ...options }: UpdateOptions & { cluster?: string },
+  { cluster, ...options }: DestroyOptions,
   onReconciled: (what: string) => void,
 ): Promise<void> {
   const act: Act = (given) => outdatingReads(stack, withoutExtraReads(stack).destroy(given));
   const variables = cluster === undefined ? {} : { [TEARDOWN]: cluster };
-  const { confirmedDeletions: givenUp } = options;
-  const context = mergedContext(options.run ?? {}, givenUp ? { update: { givenUp } } : {});
+  const context = mergedContext(options.run ?? {}, { update: { givenUp: options.confirmedDeletions } });
   await withLock(stack, onReconciled, async () => {
     refuseUnconfirmedDestroy(await readState(stack), options);
     await run(stack, { ...options, run: context, onEvent: dividedListener(options) }, act, variables);
@@ -165,7 +179,7 @@ function withoutExtraReads(stack: Stack): Stack {
   return Object.assign(lean, { outputs: () => Promise.resolve({}), info: () => Promise.resolve(undefined) });
 }
 
-function common(stack: Stack, options: UpdateOptions) {
+function common(stack: Stack, options: EngineOptions & { message?: string }) {
   const { policyPacks } = options;
   return {
     color: 'never' as const,
@@ -181,7 +195,7 @@ type Act = (
   given: Pick<UpOptions, keyof ReturnType<typeof common> | 'policyPackConfigs' | 'signal' | 'onEvent'>,
 ) => Promise<unknown>;
 
-async function run(stack: Stack, options: UpdateOptions, act: Act, variables = {}): Promise<void> {
+async function run(stack: Stack, options: EngineOptions, act: Act, variables = {}): Promise<void> {
   await backendPorts(stack).installPlugins(stack.workspace.workDir);
   // The program itself reports an invalid stack file.
   const config = await stackConfig(stack, { runsSops: false }).catch(() => undefined);
@@ -210,7 +224,7 @@ async function run(stack: Stack, options: UpdateOptions, act: Act, variables = {
 
 async function runOnce(
   stack: Stack,
-  options: UpdateOptions,
+  options: EngineOptions,
   act: Act,
   variables: Record<string, string>,
 ): Promise<void> {

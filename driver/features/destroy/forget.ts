@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { privateFolder } from '@prox-ops/operations/runtime/files/privateFolder';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { destroy } from '../../engine/pulumi/engine';
+import { destroy, NO_CONSENTS } from '../../engine/pulumi/engine';
 import { unprotectSecrets } from '../../engine/repairs/repairs';
 import { withoutReferences, isUsersEntry } from '../../engine/state/usersEntries';
 import { StoppedBeforeChange } from '../../run/exit';
@@ -46,7 +46,8 @@ export async function deleteSecrets(view: StackView<Stack>, report: (what: strin
     isUsersEntry(entry) ? 'it is not part of the cluster' : undefined,
   ).deleted;
   await detachFromDeleted(stack, targets, report);
-  if (targets.length > 0) await destroy(stack, { targets, message: 'prox-ops destroy: the Talos secrets' }, report);
+  if (targets.length > 0)
+    await destroy(stack, { ...NO_CONSENTS, targets, message: 'prox-ops destroy: the Talos secrets' }, report);
 }
 
 interface CopyOptions {

@@ -4,7 +4,7 @@ import type { Stack } from '@pulumi/pulumi/automation';
 import { isSopsFile } from '../../../config/reading/sops';
 import type { StackConfig } from '../../../config/schema';
 import { SECRETS_TYPE } from '../../engine/state/stateEntries';
-import { update } from '../../engine/pulumi/engine';
+import { NO_CONSENTS, update } from '../../engine/pulumi/engine';
 import { stackConfig } from '../../stack/stackFile';
 import { bundleText, type SecretsBundle } from './bundle';
 import { readCopy } from './copy';
@@ -19,7 +19,11 @@ export async function importSecrets(
   const targets = await secretsUrns(stack);
   await withSecretPipe(bundleText(bundle), (path) => {
     const run = { instead: { importSecrets: path }, scope: { beforeKubernetes: true } };
-    return update(stack, { targets, run, permissions: {}, message: 'prox-ops secrets import' }, onReconciled);
+    return update(
+      stack,
+      { targets, run, permissions: {}, ...NO_CONSENTS, message: 'prox-ops secrets import' },
+      onReconciled,
+    );
   });
 }
 

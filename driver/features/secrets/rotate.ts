@@ -7,7 +7,7 @@ import type { StackConfig } from '../../../config/schema';
 import type { Deployment } from '../../engine/state/deployment';
 import type { ResourceChange } from '../../engine/pulumi/changes';
 import { splitUrn } from '../../run/urn';
-import { update } from '../../engine/pulumi/engine';
+import { NO_CONSENTS, update } from '../../engine/pulumi/engine';
 import { Blocked, CommandError } from '../../run/exit';
 import { planRoll, type Preview } from '../../plan/rollPlan';
 import { recordNewToken, restoreCredentials, rotateCredentials } from '../../engine/repairs/repairs';
@@ -120,7 +120,7 @@ export async function refuseLostConfiguration(stack: Stack): Promise<void> {
 async function updateUsers(stack: Stack, session: RunSession): Promise<void> {
   const options = { run: { runId: session.runId }, signal: session.signal, message: 'prox-ops secrets rotate' };
   try {
-    await update(stack, { ...options, permissions: {} }, session.log.reconciled);
+    await update(stack, { ...options, permissions: {}, ...NO_CONSENTS }, session.log.reconciled);
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     const next = `The old credentials are still valid. To continue: ${proxOps('secrets rotate')}`;

@@ -1,7 +1,7 @@
 import type { NodeInRun } from '@prox-ops/operations/runtime/contract/runContext';
 import type { Stack } from '@pulumi/pulumi/automation';
 import type { ResourceChange } from '../../engine/pulumi/changes';
-import type { Consents, Permissions } from '../../engine/pulumi/engine';
+import { type Consents, NO_CONSENTS, type Permissions } from '../../engine/pulumi/engine';
 import { combinePermissions } from '../../plan/permissions';
 import { planPorts } from '../../plan/ports';
 import { isOnlyDeleted, type PlannedNode } from '../../plan/rollPlan';
@@ -78,7 +78,7 @@ export function startRun<Given>(
   session: Given,
   permissions: Permissions,
   basis: Basis = CLUSTER_ONLY,
-  consents: Consents = { confirmedDeletions: {}, confirmedLosses: [] },
+  consents: Consents = NO_CONSENTS,
 ): Confirmed<Given> {
   return {
     ...session,

@@ -252,7 +252,10 @@ export class Restorable implements ChangeMethod {
   }
 
   /** The update of all resources of the node, with the release that its VM runs. @throws CommandError as `keptRelease`. */
-  private async restoring(found: NodeStage, events: PhaseTracker | ChangeSet): Promise<UpdateOptions> {
+  private async restoring(
+    found: NodeStage,
+    events: PhaseTracker | ChangeSet,
+  ): Promise<Pick<UpdateOptions, 'targets' | 'run' | 'onEvent'>> {
     const { run, name } = this;
     const config = await stackConfig(run.stack);
     const release = keptRelease(config, found);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import type { Stack } from '@pulumi/pulumi/automation';
-import { destroy, waitForStackLock } from '../../../driver/engine/pulumi/engine';
+import { destroy, NO_CONSENTS, waitForStackLock } from '../../../driver/engine/pulumi/engine';
 import { changeEntries } from '../../../driver/engine/repairs/repairs';
 import type { StateEntry } from '../../../driver/engine/state/deployment';
 import { StackView } from '../../../driver/engine/view';
@@ -53,7 +53,7 @@ describe('a view of a stack', () => {
       entries().pop();
       throw new Error('a later resource has failed');
     };
-    await assert.rejects(destroy(stack, {}, report));
+    await assert.rejects(destroy(stack, NO_CONSENTS, report));
     assert.equal(await seen(), 0);
   });
 });

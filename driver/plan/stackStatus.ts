@@ -11,7 +11,6 @@ import { type Comparison, differencesIn, type WithValues } from './drift/compare
 import { compareNow } from './drift/compareNow';
 import { failedReleaseFindings } from './rules/failedReleases';
 import type { StackView } from '../engine/view';
-import { readUnwell } from '@prox-ops/operations/checks/unwell';
 
 /** The comparison, with what `status` shows besides. */
 export interface StackStatus extends Comparison {
@@ -24,8 +23,6 @@ export interface StackStatus extends Comparison {
   held: string[];
   /** A node was rolled back from the release that others still wait for. */
   failedReleases: Finding[];
-  /** Sentences about troubles that break no node, like a crashing system pod. */
-  unwell: string[];
 }
 
 /** Reads the cluster and its machines. Changes nothing. */
@@ -42,9 +39,7 @@ export async function stackStatus(view: StackView): Promise<StackStatus & WithVa
   const kept = nodes.filter(({ slot }) => slot !== config.releases.active).map(({ name }) => name);
   const outdated = differencesIn(compared).flatMap(({ of, node }) => (of === 'release' ? node : []));
   const failedReleases = await failedReleaseFindings(stack, outdated, config);
-  const now = clusterPorts(stack).clock.now();
-  const unwell = 'value' in kubernetes ? await readUnwell(await view.cluster(), compared, now) : [];
-  return { ...compared, nodes, state, kept, held: heldNodes(config), failedReleases, unwell };
+  return { ...compared, nodes, state, kept, held: heldNodes(config), failedReleases };
 }
 
 /** Whether the node's VM no longer exists. Kubernetes shows such a node as Ready for up to a minute. */

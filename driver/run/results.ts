@@ -186,8 +186,6 @@ export interface Status {
   }[];
   /** Nodes that could not be compared with the stack file. */
   unread: string[];
-  /** Sentences about troubles that break no node: system pods that crash, and an etcd that keeps electing. */
-  unwell: string[];
   /** A sentence for each VM that is off. */
   stopped: string[];
   /** The rollout lease. `holder` is empty while it is free, and `inProgress` has the nodes that are out of service. */

@@ -83,16 +83,7 @@ export async function readStackStatus(
 
 /** @param status undefined if the cluster cannot be asked. The nodes are then those of the stack file. */
 function statusJson(planned: NodePlan[], status: StackStatus | undefined): object {
-  const {
-    state = { nodes: [] },
-    edits = [],
-    manualChanges = [],
-    unread = [],
-    held = [],
-    unwell = [],
-    sides,
-    facts,
-  } = status ?? {};
+  const { state = { nodes: [] }, edits = [], manualChanges = [], unread = [], held = [], sides, facts } = status ?? {};
   const differences = publishedDifferences(edits, manualChanges);
   const nodes = planned.map((node) => {
     const schematic = sides?.get(node.name)?.live.image;
@@ -117,7 +108,6 @@ function statusJson(planned: NodePlan[], status: StackStatus | undefined): objec
     ),
     differences,
     unread,
-    unwell,
     linstorTrouble: facts?.linstor && 'trouble' in facts.linstor ? facts.linstor.trouble : undefined,
   } satisfies Omit<Status, OfCommand>;
 }
@@ -151,7 +141,6 @@ export function statusText(
     table,
     ...causeLines(causes),
     ...signLines(signs),
-    ...unwellLines(status),
     ...staleLines(status, situation),
     ...(waiting === undefined ? [] : [waiting]),
     ...(isIdle ? warningLines(status.failedReleases) : []),
@@ -177,11 +166,6 @@ export function rollAdvice(status: StackStatus, situation: SituationFinding | un
   const blocked = isIdle ? hinderedNodes(status) : [];
   const next = isIdle && edits.length > 0 && !causes.some(stopsRollouts) ? [rollLine(edits, blocked)] : [];
   return { isIdle, blocked, next };
-}
-
-function unwellLines({ unwell }: StackStatus): string[] {
-  if (unwell.length === 0) return [];
-  return ['The cluster is not healthy:', ...unwell.map((line) => `  ${line}`), `To see more: ${proxOps('health')}`];
 }
 
 /** With this cause, not all nodes can be compared with the stack file. */

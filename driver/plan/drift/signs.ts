@@ -8,6 +8,7 @@ import type { StackView } from '../../engine/view';
 import { secrets } from '../../run/secretFilter';
 import { planPorts } from '../ports';
 import { membersOf } from './facts';
+import { electionSigns } from '@prox-ops/operations/diagnosis/signs/elections';
 
 /** What the caller has found out already. */
 export interface KnownTrouble {
@@ -42,9 +43,11 @@ export async function readStackSigns(
     ({ machine, otherUuid }) => (machine && machine.machine !== 'ours') || otherUuid !== undefined,
   );
   const withoutPower = causes.filter(({ cause }) => cause.isDown && ['host', 'power'].includes(cause.layer));
-  return readSigns({
-    view: cluster ?? (await view.cluster()),
-    clock: clusterPorts(view.stack).clock,
+  const [read, { clock }] = [cluster ?? (await view.cluster()), clusterPorts(view.stack)];
+  const elections = facts && only === undefined ? electionSigns(read.session.talos, facts, clock.now()) : [];
+  const report = await readSigns({
+    view: read,
+    clock,
     members,
     leaseNamespace: config.rollout.leaseNamespace,
     vip: config.cluster.vip,
@@ -54,4 +57,5 @@ export async function readStackSigns(
     redact: (text) => secrets.clean(text),
     readOwnArp: planPorts(view.stack).readArpTable,
   });
+  return { ...report, signs: [...report.signs, ...(await elections)] };
 }

@@ -5,19 +5,17 @@ import type { Settings } from '../runtime/contract/contract.js';
 import type { FindingWith } from '../runtime/findings/finding.js';
 import { isAcceptedMissing, nodeSubject } from '../workloads/accepted.js';
 import { workloadOf } from '../workloads/objects.js';
-import { containersOf, keepsCrashing, notReadyFor } from '../workloads/podState.js';
+import { notReadyFor } from '../workloads/podState.js';
 import { isEssential, runsOnServingNode, subjectOfSystemPod } from './essentialPods.js';
 import { CRITICAL_NAMESPACES, earlySigns } from './pods.js';
 
 /** Milliseconds. On a slow machine, a scheduler that has lost its lease is back within this time. */
 const RESTARTS_WITHIN = 120_000;
 
-export interface BrokenPod {
+interface BrokenPod {
   node: string;
-  isEssential: boolean;
   /** It is more than a restart. */
   isLasting: boolean;
-  isCrashing: boolean;
   problem: FindingWith<'acceptedAs'>;
 }
 
@@ -27,28 +25,24 @@ export function isSystemPod(pod: Pod): boolean {
   return isEssential(pod) || (isCritical && !/^(CronJob|Job|pod) /.test(workloadOf(pod)));
 }
 
-/** The system pods that do not work, although their node does. */
-export function brokenSystemPods({ pods, nodes }: { pods: Pod[]; nodes: Node[] }, now: number): BrokenPod[] {
+/** The pods of the pod network and the control plane that do not work, although their node does. */
+function brokenPods({ pods, nodes }: { pods: Pod[]; nodes: Node[] }, now: number): BrokenPod[] {
   return pods
-    .filter((pod) => isSystemPod(pod) && runsOnServingNode(pod, nodes) && !awaitsNewerApi(pod, pods))
+    .filter((pod) => isEssential(pod) && runsOnServingNode(pod, nodes) && !awaitsNewerApi(pod, pods))
     .flatMap((pod) =>
       earlySigns(pod, now).map((problem) => {
         const node = pod.spec?.nodeName ?? '';
         const message = problem.message.replace(/^The pod \S+/, `$& on ${node}`);
         return {
           node,
-          isEssential: isEssential(pod),
           isLasting: notReadyFor(pod, now) >= RESTARTS_WITHIN,
-          isCrashing:
-            keepsCrashing(pod, now) ||
-            containersOf(pod).some(({ state }) => state?.waiting?.reason === 'CrashLoopBackOff'),
           problem: { ...problem, message, acceptedAs: subjectOfSystemPod(pod), pod: referenceTo(pod) },
         };
       }),
     );
 }
 
-/** Those of the pod network and the control plane, unless `rollout.acceptMissing` names them or their node. */
+/** The same, unless `rollout.acceptMissing` names them or their node. */
 export function brokenEssentialPods(
   cluster: { pods: Pod[]; nodes: Node[] },
   now: number,
@@ -57,5 +51,5 @@ export function brokenEssentialPods(
   const isExcused = ({ node, problem }: BrokenPod): boolean =>
     settings.goneNodes?.includes(node) === true ||
     [problem.acceptedAs, nodeSubject(node)].some((subject) => isAcceptedMissing(subject, settings));
-  return brokenSystemPods(cluster, now).filter((one) => one.isEssential && !isExcused(one));
+  return brokenPods(cluster, now).filter((one) => !isExcused(one));
 }

@@ -21,14 +21,6 @@ describe('what status says below its table', () => {
       .filter((line) => !/^[┌│├└]/.test(line));
   }
 
-  it('does not only call the nodes of an unwell cluster up to date', () => {
-    const unwell = ['The pod kube-system/cilium-x7 on w2 keeps crashing.'];
-    assert.match(
-      statusText(statusWith({ unwell }), undefined),
-      /The cluster is not healthy:\n {2}The pod kube-system\/cilium-x7/,
-    );
-  });
-
   it('names roll for nodes that are outdated', () => {
     assert.deepEqual(lines(OUTDATED), [
       'These nodes differ from the stack file:',

@@ -1,7 +1,4 @@
 import assert from 'node:assert/strict';
-import { readUnwell } from '../../../operations/src/checks/unwell';
-import { ClusterView } from '../../../operations/src/cluster/view';
-import type { DiagnosisFacts } from '../../../operations/src/diagnosis/facts';
 import { LivedIn, ownedBy } from '../storage/livedIn';
 import { expectStepError } from '../support/expectStepError';
 
@@ -84,35 +81,5 @@ describe('a broken pod of the pod network or the control plane', () => {
     crashes('exporter', 'w2');
     assert.equal(await isBlocked(), false);
     await home.firstStep();
-  });
-
-  describe('and the status of the cluster', () => {
-    const unwell = async (log: string[] = []) => {
-      const { session } = await home.context();
-      const talos = Object.assign(Object.create(session.talos), { logs: () => Promise.resolve(log) });
-      const facts = { nodes: [{ member: { address: '' }, etcd: { value: { raftTerm: 40 } } }] } as DiagnosisFacts;
-      return readUnwell(new ClusterView({ ...session, talos }, []), { facts, causes: [] }, home.world.clock.now());
-    };
-    const elections = (count: number, seconds: number) =>
-      Array.from({ length: count }, (_, index) =>
-        JSON.stringify({
-          level: 'info',
-          ts: new Date(home.world.clock.now() - (count - index) * seconds * 1000).toISOString(),
-          logger: 'raft',
-          msg: `raft.node: 8e9e05c52164694d elected leader 91bc3c398fb3c146 at term ${index + 2}`,
-        }),
-      );
-
-    it('names each system pod that crashes on a node that works', async () => {
-      crashes('exporter', 'w2');
-      crashes('cilium', 'w3');
-      home.world.ready('w3', false);
-      assert.deepEqual(await unwell(), ['The pod kube-system/exporter-w2 on w2 does not start (CrashLoopBackOff).']);
-    });
-
-    it('names many recent elections, but not those of a rollout', async () => {
-      assert.deepEqual(await unwell(elections(30, 16)), ['etcd has elected a leader 18 times in the last 5 minutes.']);
-      assert.deepEqual(await unwell(elections(30, 90)), []);
-    });
   });
 });

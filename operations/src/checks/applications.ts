@@ -1,6 +1,5 @@
 import type { Kubernetes } from '../clients/kubernetes.js';
 import { namespacedName, type KubeObject } from '../clients/kubernetesObjects.js';
-import { listIfAllowed } from '../clients/listIfAllowed.js';
 import { skipped, symptom, verdict, type Check } from '../cluster/check.js';
 import type { Finding } from '../runtime/findings/finding.js';
 import { fluxProblems } from '../systems/flux/check.js';
@@ -56,8 +55,8 @@ async function argoProblems(kubernetes: Kubernetes): Promise<(string | Finding)[
     });
 }
 
-function applicationsIn(kubernetes: Kubernetes): Promise<Application[]> {
-  return listIfAllowed<Application>(kubernetes, '/apis/argoproj.io/v1alpha1/applications');
+async function applicationsIn(kubernetes: Kubernetes): Promise<Application[]> {
+  return (await kubernetes.list<Application>('/apis/argoproj.io/v1alpha1/applications')) ?? [];
 }
 
 /** Only a person starts the sync of the others. */

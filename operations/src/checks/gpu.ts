@@ -18,7 +18,7 @@ export const gpuCheck: Check = {
     const all = await ctx.view.nodes();
     const nodes = all.filter((node) => hasGpu(node) && isChecked(ctx, node.metadata.name));
     if (nodes.length === 0) return skipped('no node with a GPU');
-    const slices = (await readSlices(ctx.session.kubernetes)) ?? [];
+    const slices = await readSlices(ctx.session.kubernetes);
     const problems = nodes.flatMap(({ metadata, status }) => {
       // The DRA driver replaces the device plugin.
       if (DRA_DRIVER in claimableOn(metadata.name, slices)) return [];

@@ -46,8 +46,7 @@ const TABLE = [
   // Drain: evictions respect PodDisruptionBudgets, deletions do not.
   ['everywhere', '/api/v1', 'pods/eviction', 'create'],
   // Drain: volumes that cannot move to another node. Plan: where pods can run.
-  // A driver of 0.3.0 gets single claims, and may still run in the cluster after `up` has updated its role.
-  ['everywhere', '/api/v1', 'persistentvolumeclaims', 'get list'],
+  ['everywhere', '/api/v1', 'persistentvolumeclaims', 'list'],
   // Plan: on which nodes volumes can be used; volumes that would be lost with a node.
   ['cluster', '/api/v1', 'persistentvolumes', 'list'],
   // Whether the cluster has LINSTOR data that the stack file does not mention.

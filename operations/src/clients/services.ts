@@ -1,7 +1,6 @@
 import type { V1Ingress, V1LabelSelector, V1ServiceSpec, V1ServiceStatus } from '@kubernetes/client-node';
 import type { Kubernetes } from './kubernetes.js';
 import type { KubeObject, Pod } from './kubernetesObjects.js';
-import { listIfAllowed } from './listIfAllowed.js';
 
 export type Service = KubeObject<V1ServiceSpec, V1ServiceStatus>;
 export type Ingress = KubeObject<V1Ingress['spec'], V1Ingress['status']>;
@@ -31,15 +30,16 @@ export interface ExposingObjects {
 }
 
 export async function readExposed(kubernetes: Kubernetes): Promise<ExposingObjects> {
-  const [services, ingresses, routes, announcements, pools, l2, bgp] = await Promise.all([
-    listIfAllowed<Service>(kubernetes, '/api/v1/services'),
-    listIfAllowed<Ingress>(kubernetes, '/apis/networking.k8s.io/v1/ingresses'),
-    listIfAllowed<Route>(kubernetes, '/apis/gateway.networking.k8s.io/v1/httproutes'),
-    listIfAllowed<Announcement>(kubernetes, '/apis/cilium.io/v2alpha1/ciliuml2announcementpolicies'),
-    listIfAllowed<KubeObject>(kubernetes, '/apis/metallb.io/v1beta1/ipaddresspools'),
-    listIfAllowed<Advertisement>(kubernetes, '/apis/metallb.io/v1beta1/l2advertisements'),
-    listIfAllowed<Advertisement>(kubernetes, '/apis/metallb.io/v1beta1/bgpadvertisements'),
-  ]);
+  const [services = [], ingresses = [], routes = [], announcements = [], pools = [], l2 = [], bgp = []] =
+    await Promise.all([
+      kubernetes.list<Service>('/api/v1/services'),
+      kubernetes.list<Ingress>('/apis/networking.k8s.io/v1/ingresses'),
+      kubernetes.list<Route>('/apis/gateway.networking.k8s.io/v1/httproutes'),
+      kubernetes.list<Announcement>('/apis/cilium.io/v2alpha1/ciliuml2announcementpolicies'),
+      kubernetes.list<KubeObject>('/apis/metallb.io/v1beta1/ipaddresspools'),
+      kubernetes.list<Advertisement>('/apis/metallb.io/v1beta1/l2advertisements'),
+      kubernetes.list<Advertisement>('/apis/metallb.io/v1beta1/bgpadvertisements'),
+    ]);
   return { services, ingresses, routes, announcements, metalLb: { pools, advertisements: [...l2, ...bgp] } };
 }
 

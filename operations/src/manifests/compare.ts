@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { V1DaemonSetStatus, V1DeploymentStatus, V1PodSpec } from '@kubernetes/client-node';
 import type { KubeObject } from '../clients/kubernetesObjects.js';
-import { listIfAllowed } from '../clients/listIfAllowed.js';
 import type { Session } from '../clients/session.js';
 import { covers } from './covers.js';
 import { withoutForeignFields } from './ownership.js';
@@ -105,9 +104,10 @@ async function hasFlannelSettings(
 ): Promise<boolean> {
   const wanted = flannelSettingsIn(manifest);
   if (!wanted) return true;
-  const [live] = await listIfAllowed<ConfigMap>(kubernetes, '/api/v1/namespaces/kube-system/configmaps', {
-    fieldSelector: `metadata.name=${FLANNEL_SETTINGS}`,
-  });
+  const [live] =
+    (await kubernetes.list<ConfigMap>('/api/v1/namespaces/kube-system/configmaps', {
+      fieldSelector: `metadata.name=${FLANNEL_SETTINGS}`,
+    })) ?? [];
   if (!live) return true;
   const [stored, started] = [live.metadata, spec?.template?.metadata].map((one) => one?.annotations?.[SETTINGS_DIGEST]);
   return stored === started && covers(live.data, withoutForeignFields(wanted, live).data);

@@ -44,7 +44,7 @@ export async function readServed(step: Step, node: Node, pods: Pod[]): Promise<S
   const { session, ctx } = step;
   const { kubernetes } = session;
   const isReady = holds(node, 'Ready');
-  const [csiNodes = [], slices = [], attachments] = await Promise.all([
+  const [csiNodes = [], slices, attachments] = await Promise.all([
     kubernetes.list<CsiNode>('/apis/storage.k8s.io/v1/csinodes'),
     isReady ? readSlices(kubernetes) : [],
     isReady ? usableAttachments(step, node) : [],

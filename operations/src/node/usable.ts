@@ -2,7 +2,6 @@ import { symptom } from '../cluster/check.js';
 import type { Finding } from '../runtime/findings/finding.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import { holds, type Condition, type KubeObject, type Node, type Pod } from '../clients/kubernetesObjects.js';
-import { listIfAllowed } from '../clients/listIfAllowed.js';
 import { nodePath } from './cordon.js';
 import { subjectOn } from '../workloads/accepted.js';
 import type { ServedByNode, UsableMachine } from '../workloads/served.js';
@@ -37,11 +36,10 @@ export async function whyUnusable(kubernetes: Kubernetes, { node: name, machine 
 
 /** The kubelet's newest request for a serving certificate, unless it is issued. By default a kubelet signs its own. */
 async function openRequest(kubernetes: Kubernetes, node: string): Promise<CertificateRequest | undefined> {
-  const all = await listIfAllowed<CertificateRequest>(
-    kubernetes,
-    '/apis/certificates.k8s.io/v1/certificatesigningrequests',
-    { fieldSelector: 'spec.signerName=kubernetes.io/kubelet-serving' },
-  );
+  const all =
+    (await kubernetes.list<CertificateRequest>('/apis/certificates.k8s.io/v1/certificatesigningrequests', {
+      fieldSelector: 'spec.signerName=kubernetes.io/kubelet-serving',
+    })) ?? [];
   const newest = all
     .filter(({ spec }) => spec?.username === `system:node:${node}`)
     .sort((a, b) => (a.metadata.creationTimestamp ?? '').localeCompare(b.metadata.creationTimestamp ?? ''))

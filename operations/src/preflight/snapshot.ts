@@ -15,7 +15,6 @@ import {
   talosAddress,
 } from '../clients/kubernetesObjects.js';
 import { fewAtOnce } from '../clients/askNodes.js';
-import { listIfAllowed } from '../clients/listIfAllowed.js';
 import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
 import { readExposed, type ExposingObjects } from '../clients/services.js';
 import type { Session } from '../clients/session.js';
@@ -194,7 +193,7 @@ export async function readKubernetesState(view: ClusterView, settings: SnapshotS
     countRemovedKinds(kubernetes),
     view.once(readLeaseRecord, kubernetes, settings.leaseNamespace),
   ]);
-  const [controllers, attachments, exposed, upgraders, [cilium]] = await Promise.all([
+  const [controllers, attachments, exposed, upgraders, [cilium] = []] = await Promise.all([
     readControllers(view, [
       ...cluster.pods.map(workloadOf),
       ...(lease?.earlier ?? []).flatMap(({ workloads }) => Object.keys(workloads)),
@@ -202,11 +201,9 @@ export async function readKubernetesState(view: ClusterView, settings: SnapshotS
     view.list<VolumeAttachment>('/apis/storage.k8s.io/v1/volumeattachments'),
     view.once(readExposed, kubernetes),
     readOtherUpgraders(kubernetes),
-    listIfAllowed<KubeObject & { data?: Record<string, string> }>(
-      kubernetes,
-      '/api/v1/namespaces/kube-system/configmaps',
-      { fieldSelector: 'metadata.name=cilium-config' },
-    ),
+    kubernetes.list<KubeObject & { data?: Record<string, string> }>('/api/v1/namespaces/kube-system/configmaps', {
+      fieldSelector: 'metadata.name=cilium-config',
+    }),
   ]);
   return {
     ...cluster,

@@ -1,6 +1,5 @@
 import type { Kubernetes } from '../clients/kubernetes.js';
 import { namespacedName, type KubeObject, type Pod } from '../clients/kubernetesObjects.js';
-import { listIfAllowed } from '../clients/listIfAllowed.js';
 import { orUndefined } from '../runtime/errors.js';
 
 /** A NetworkAttachmentDefinition of Multus. */
@@ -12,10 +11,8 @@ const ATTACHED = 'k8s.v1.cni.cncf.io/network-status';
 
 /** The links of a node that each attachment needs, by its NAMESPACE/NAME. */
 export async function readMasters(kubernetes: Kubernetes): Promise<Map<string, string[]>> {
-  const all = await listIfAllowed<NetworkAttachment>(
-    kubernetes,
-    '/apis/k8s.cni.cncf.io/v1/network-attachment-definitions',
-  );
+  const all =
+    (await kubernetes.list<NetworkAttachment>('/apis/k8s.cni.cncf.io/v1/network-attachment-definitions')) ?? [];
   return new Map(all.map((attachment) => [namespacedName(attachment), mastersOf(attachment)]));
 }
 

@@ -1,6 +1,5 @@
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { KubeObject } from '../clients/kubernetesObjects.js';
-import { unlessForbidden } from '../clients/listIfAllowed.js';
 
 /** Devices that a driver offers through resource claims (DRA). */
 export type ResourceSlice = KubeObject<{
@@ -10,13 +9,12 @@ export type ResourceSlice = KubeObject<{
   devices?: unknown[];
 }>;
 
-/** Undefined if the credentials may not list them: the role of an earlier release must not stop a rollout. */
-export function readSlices(kubernetes: Kubernetes): Promise<ResourceSlice[] | undefined> {
-  const read = async (): Promise<ResourceSlice[]> =>
+export async function readSlices(kubernetes: Kubernetes): Promise<ResourceSlice[]> {
+  return (
     (await kubernetes.list<ResourceSlice>('/apis/resource.k8s.io/v1/resourceslices')) ??
     (await kubernetes.list<ResourceSlice>('/apis/resource.k8s.io/v1beta1/resourceslices')) ??
-    [];
-  return unlessForbidden(read());
+    []
+  );
 }
 
 /** How many devices each driver offers on the node. Only the newest generation of a pool counts. */

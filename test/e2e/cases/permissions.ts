@@ -157,7 +157,7 @@ export function testPermissions(engine: EngineLab): void {
         await requested([`list ${plural}`]);
       });
 
-    it('allow reading the tolerations of a LinstorCluster, and one claim as a driver of 0.3.0 does', async () => {
+    it('allow reading the tolerations of a LinstorCluster', async () => {
       await defineKind(engine, {
         plural: 'linstorclusters',
         kind: 'LinstorCluster',
@@ -165,9 +165,8 @@ export function testPermissions(engine: EngineLab): void {
         scope: 'Cluster',
       });
       const { kubernetes } = await connect(inputs.access, realClock);
-      assert.equal(await kubernetes.get('/api/v1/namespaces/default/persistentvolumeclaims/gone'), undefined);
       assert.deepEqual((await kubernetes.list('/apis/piraeus.io/v1/linstorclusters')) ?? [], []);
-      await requested(['get persistentvolumeclaims', 'list linstorclusters']);
+      await requested(['list linstorclusters']);
     });
 
     it('allow looking for the DNS records of a machine that is gone', async () => {

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { gpuCheck } from '../../../operations/src/checks/gpu';
 import { join } from '../../../operations/src/lifecycle/steps';
-import { KubernetesError } from '../../../operations/src/clients/kubernetes';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { LivedIn } from '../storage/livedIn';
 import { deploy, of } from '../support/controllers';
@@ -110,17 +109,6 @@ describe('the networks and claimed devices that a node served', () => {
       await finishes();
       world.kubernetes.remove('/apis/resource.k8s.io/v1/resourceslices/gpu');
       assert.match(await cluster.plan(['w2']), /w1 offers 0 of 1 devices of gpu.intel.com/);
-    });
-
-    it('does not stop a driver whose role may not list them', async () => {
-      slice('gpu', 1, 1);
-      await begin();
-      const list = world.kubernetes.list.bind(world.kubernetes);
-      world.kubernetes.list = (path, query) =>
-        path.endsWith('slices') && path.includes('resource')
-          ? Promise.reject(new KubernetesError(403, 'Forbidden', 'forbidden', path))
-          : list(path, query);
-      await finishes();
     });
 
     it('does not ask for a device plugin on a node that offers its NVIDIA GPU that way', async () => {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { join } from '../../../operations/src/lifecycle/steps';
-import { KubernetesError } from '../../../operations/src/clients/kubernetes';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { type LifecycleStep } from '../../../operations/src/runtime/contract/contract';
 import { of, STARTING } from '../support/controllers';
@@ -181,17 +180,6 @@ describe('a node that is Ready again', () => {
       request('csr-old');
       await reboots();
       request('csr-new');
-      await returns();
-      assert.equal(noted('node'), undefined);
-    });
-
-    it('is back if the role of an earlier release may not read the requests', async () => {
-      const list = world.kubernetes.list.bind(world.kubernetes);
-      world.kubernetes.list = (path, query) =>
-        path === REQUESTS
-          ? Promise.reject(new KubernetesError(403, 'Forbidden', 'forbidden', path))
-          : list(path, query);
-      await reboots();
       await returns();
       assert.equal(noted('node'), undefined);
     });

@@ -137,7 +137,7 @@ export async function until<T>(options: WaitRequest<T>): Promise<T> {
       const left = progress.since + timeout - lookedAt;
       const why = found.error === undefined ? found.waiting : `${found.waiting} (${found.error})`;
       if (left <= 0) {
-        // A role of an earlier release may not read events. That must not hide the timeout.
+        // A failed search for the reasons must not hide the timeout.
         const reasons = (await found.explain?.().catch(() => undefined)) ?? [];
         return (options.onTimeout ?? fail)(timedOut(why, reasons, timeout, progress));
       }

@@ -2,7 +2,6 @@ import { pickBy } from 'es-toolkit/object/pickBy';
 import { parse } from 'yaml';
 import type { Kubernetes } from '../../clients/kubernetes.js';
 import type { KubeObject } from '../../clients/kubernetesObjects.js';
-import { listIfAllowed } from '../../clients/listIfAllowed.js';
 import { orUndefined } from '../../runtime/errors.js';
 import { person } from '../../runtime/findings/ways.js';
 import type { Notice, Setting, SettingStore } from '../../storage/backend.js';
@@ -78,7 +77,7 @@ export async function readChartValues(
   if (!setting) return {};
   const path = `/api/v1/namespaces/${setting.metadata.namespace ?? ''}/configmaps` as const;
   const query = { fieldSelector: `metadata.name=${CHART_VALUES}` };
-  const [found] = await listIfAllowed<KubeObject & { data?: Record<string, string> }>(kubernetes, path, query);
+  const [found] = (await kubernetes.list<KubeObject & { data?: Record<string, string> }>(path, query)) ?? [];
   const text = found?.data?.['default-setting.yaml'] ?? '';
   const values = orUndefined((): unknown => parse(text, { schema: 'failsafe', logLevel: 'error' }));
   return pickBy(mapping(values), (value) => typeof value === 'string' && value !== '') as Record<string, string>;

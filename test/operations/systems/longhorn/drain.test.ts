@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { longhornCheck } from '../../../../operations/src/systems/longhorn/check';
-import { KubernetesError } from '../../../../operations/src/clients/kubernetes';
 import { departureOf } from '../../../../operations/src/storage/departure';
 import { StorageWorld } from '../../storage/world';
 import { newRound } from '../../../../operations/src/cluster/check';
@@ -226,15 +225,6 @@ describe('the drain of a node with Longhorn', () => {
         chart(text);
         assert.deepEqual(await warned(), []);
       });
-
-    it('works with the role of an earlier release, which may not read them', async () => {
-      chart(`${INTERVAL}: 600`);
-      const list = world.kubernetes.list.bind(world.kubernetes);
-      const denied = new KubernetesError(403, 'Forbidden', 'no', 'GET');
-      world.kubernetes.list = (path, query) =>
-        path.endsWith('/configmaps') ? Promise.reject(denied) : list(path, query);
-      assert.deepEqual(await warned(), []);
-    });
   });
 
   describe('is followed by a health check that', () => {

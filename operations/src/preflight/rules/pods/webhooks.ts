@@ -1,7 +1,6 @@
 import type { V1ValidatingWebhook } from '@kubernetes/client-node';
 import type { Kubernetes } from '../../../clients/kubernetes.js';
 import { namespacedName, type EndpointSlice, type KubeObject, type Pod } from '../../../clients/kubernetesObjects.js';
-import { unlessForbidden } from '../../../clients/listIfAllowed.js';
 import { listed } from '../../../runtime/errors.js';
 import { staysOnNode, workloadOf } from '../../../workloads/objects.js';
 import { findingsAbout, type Finding, type FindingOrList } from '../../../runtime/findings/finding.js';
@@ -29,14 +28,13 @@ type Configuration = KubeObject & { webhooks?: V1ValidatingWebhook[] };
 /** `servers`: NAMESPACE/NAME of its Ready pods. */
 type Webhook = V1ValidatingWebhook & { servers: string[] };
 
-/** The webhooks whose requests fail while their pods are away. None if the credentials may not list them. */
+/** The webhooks whose requests fail while their pods are away. */
 export async function readWebhooks(kubernetes: Kubernetes): Promise<Webhook[]> {
-  const reading = Promise.all([
+  const [validating = [], mutating = [], slices = []] = await Promise.all([
     kubernetes.list<Configuration>(`${API}/validatingwebhookconfigurations`),
     kubernetes.list<Configuration>(`${API}/mutatingwebhookconfigurations`),
     kubernetes.list<EndpointSlice>('/apis/discovery.k8s.io/v1/endpointslices'),
   ]);
-  const [validating = [], mutating = [], slices = []] = (await unlessForbidden(reading)) ?? [];
   return [...validating, ...mutating]
     .flatMap(({ webhooks = [] }) => webhooks)
     .filter(({ failurePolicy }) => failurePolicy !== 'Ignore')

@@ -1,6 +1,5 @@
 import type { Kubernetes } from '../../../clients/kubernetes.js';
 import { type KubeObject, namespacedName } from '../../../clients/kubernetesObjects.js';
-import { listIfAllowed } from '../../../clients/listIfAllowed.js';
 import type { TalosCli } from '../../../clients/talos.js';
 import { withRetry } from '../../../node/unlessDown.js';
 import type { NextNics, NodeTarget, Settings } from '../../../runtime/contract/contract.js';
@@ -98,7 +97,7 @@ export async function renamedNicFindings(
 ): Promise<Finding[]> {
   const path = '/apis/k8s.cni.cncf.io/v1/network-attachment-definitions';
   const texts = new Map([['its patches', patches]]);
-  for (const one of await listIfAllowed<KubeObject<{ config?: string }>>(kubernetes, path))
+  for (const one of (await kubernetes.list<KubeObject<{ config?: string }>>(path)) ?? [])
     texts.set(`the NetworkAttachmentDefinition ${namespacedName(one)}`, one.spec?.config ?? '');
   return [...gone].flatMap(([name, { because, toKeep }]): Finding[] => {
     const users = listed([...texts].filter(([, text]) => namesNic(text, name)).map(([user]) => user));

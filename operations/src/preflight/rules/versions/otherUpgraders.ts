@@ -1,7 +1,6 @@
 import type { V1LabelSelector } from '@kubernetes/client-node';
 import type { Kubernetes } from '../../../clients/kubernetes.js';
 import type { KubeObject, Node } from '../../../clients/kubernetesObjects.js';
-import { listIfAllowed } from '../../../clients/listIfAllowed.js';
 import { nodeState } from '../../../node/status.js';
 import { type Finding, findingsAbout, type WayOut } from '../../../runtime/findings/finding.js';
 import { person } from '../../../runtime/findings/ways.js';
@@ -43,10 +42,10 @@ interface UpgradePlan extends KubeObject {
 }
 
 export async function readOtherUpgraders(kubernetes: Kubernetes): Promise<OtherUpgrader[]> {
-  const [ofTalos, ofKubernetes, plans] = await Promise.all([
-    listIfAllowed<TupprUpgrade>(kubernetes, `/apis/${TUPPR}/v1alpha1/talosupgrades`),
-    listIfAllowed<TupprUpgrade>(kubernetes, `/apis/${TUPPR}/v1alpha1/kubernetesupgrades`),
-    listIfAllowed<UpgradePlan>(kubernetes, '/apis/upgrade.cattle.io/v1/plans'),
+  const [ofTalos = [], ofKubernetes = [], plans = []] = await Promise.all([
+    kubernetes.list<TupprUpgrade>(`/apis/${TUPPR}/v1alpha1/talosupgrades`),
+    kubernetes.list<TupprUpgrade>(`/apis/${TUPPR}/v1alpha1/kubernetesupgrades`),
+    kubernetes.list<UpgradePlan>('/apis/upgrade.cattle.io/v1/plans'),
   ]);
   return [
     ...ofTalos.map((one) => fromTuppr('talos', one)),

@@ -1,7 +1,6 @@
 import type { Pod } from '../../../clients/kubernetesObjects.js';
 import type { Kubernetes } from '../../../clients/kubernetes.js';
 import { parseApiPath } from '../../../clients/apiPath.js';
-import { listIfAllowed } from '../../../clients/listIfAllowed.js';
 import type { ApiPath } from '../../../clients/permissions.js';
 import { findingsAbout, type FindingOrList } from '../../../runtime/findings/finding.js';
 import { listed } from '../../../runtime/errors.js';
@@ -25,7 +24,7 @@ export type RemovedKinds = Record<string, number>;
 export async function countRemovedKinds(kubernetes: Kubernetes): Promise<RemovedKinds> {
   const paths = Object.values(REMOVED_KINDS).flat();
   const counts = await Promise.all(
-    paths.map(async (path) => [path, (await listIfAllowed(kubernetes, path)).length] as const),
+    paths.map(async (path) => [path, (await kubernetes.list(path))?.length ?? 0] as const),
   );
   return Object.fromEntries(counts);
 }

@@ -118,11 +118,8 @@ describe('admission in the plan', () => {
     });
   });
 
-  it('works with credentials that may neither write nor list webhooks', async () => {
+  it('works with credentials that may not write', async () => {
     refuse('', 403, 'forbidden: User "viewer" cannot create resource');
-    const list = world.kubernetes.list.bind(world.kubernetes);
-    world.kubernetes.list = (path, query) =>
-      path.includes('webhook') ? Promise.reject(new KubernetesError(403, '', 'forbidden', path)) : list(path, query);
     assert.deepEqual(await plan(), []);
   });
 

@@ -151,16 +151,14 @@ describe('what a machine needs to boot', () => {
       await expectStepError(drain(), /name server 10.0.2.53 .* not Ready/, /was uncordoned/);
     });
 
-    it('continues if the role of an earlier release may not read Services', async () => {
+    it('blocks if the role may not read Services, because one of them may be needed', async () => {
       bound();
       const list = world.kubernetes.list.bind(world.kubernetes);
       world.kubernetes.list = (path, query) =>
         /services|httproutes|announcement/.test(path)
           ? Promise.reject(new KubernetesError(403, 'Forbidden', 'forbidden', path))
           : list(path, query);
-      assert.deepEqual(codes(await preflight(world, [change(world, 'w1')]), 'blocker'), []);
-      await drain();
-      assert.equal(world.node('w1').spec?.unschedulable, true);
+      assert.deepEqual(codes(await preflight(world, [change(world, 'w1')]), 'blocker'), ['unreachable']);
     });
   });
 });

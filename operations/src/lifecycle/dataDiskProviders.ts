@@ -9,7 +9,7 @@ import { refusalsAbout } from '../runtime/findings/refusal.js';
 import { aboutNode } from '../runtime/findings/subject.js';
 import { MEMORY_OF_PROCESS, type UpdateMemory } from './updateMemory.js';
 import type { DataDiskOrder } from '../dataDisk/holder.js';
-import { provideDataDisk } from '../dataDisk/provide.js';
+import { provideDataDisk, type RecordedOwner, type VmChange } from '../dataDisk/provide.js';
 import { growDataDisk } from '../dataDisk/grow.js';
 import { keyOf, type Slots } from '../clients/diskSlots.js';
 
@@ -17,7 +17,7 @@ import { keyOf, type Slots } from '../clients/diskSlots.js';
 export interface DataDiskInputs {
   order: DataDiskOrder;
   proxmox: ProxmoxAccess;
-  /** Always empty as an input: a preview then shows a VM without the path. The output is that of `provideDataDisk`. */
+  /** Always empty as an input: a preview then shows a VM without the path. The output is empty if the VM owns the disk. */
   volume: string;
 }
 
@@ -45,19 +45,24 @@ export function dataDiskProvider(
     if (description !== '') memory.dataDiskHosts.set(node, host);
   };
   const isReplaced = ({ node }: DataDiskOrder): boolean => nodeInRun(node, env).change?.action === 'replace';
-  const provide = async (inputs: DataDiskInputs, recorded?: string): Promise<DataDiskInputs> => {
+  const changeOfVm = (order: DataDiskOrder): VmChange => {
+    const { node, description } = order;
+    // A VM that is upgraded in place gets its new description without a replacement.
+    if (description === '' || nodeInRun(node, env).change?.action === 'upgrade') return { is: 'kept' };
+    return isReplaced(order) ? { is: 'replaced' } : { is: 'replacedIfDifferent', description };
+  };
+  const provide = async (inputs: DataDiskInputs, recorded: RecordedOwner): Promise<DataDiskInputs> => {
     processes.endWithEngine();
-    noteOrder(inputs.order);
-    // Such a VM gets its new description without a replacement.
-    const order =
-      nodeInRun(inputs.order.node, env).change?.action === 'upgrade'
-        ? { ...inputs.order, description: '' }
-        : inputs.order;
-    const volume = await withoutTrace(() => provideDataDisk(writer(inputs), order, isReplaced(order), recorded));
-    return { ...inputs, volume };
+    const { order } = inputs;
+    noteOrder(order);
+    const owner = await withoutTrace(() => provideDataDisk(writer(inputs), order, changeOfVm(order), recorded));
+    return { ...inputs, volume: owner.is === 'holder' ? owner.volume : '' };
   };
   return {
-    create: async (inputs: DataDiskInputs) => ({ id: inputs.order.node, outs: await provide(inputs) }),
+    create: async (inputs: DataDiskInputs) => ({
+      id: inputs.order.node,
+      outs: await provide(inputs, { is: 'unrecorded' }),
+    }),
     /**
      * Only another host may need another disk, and only a replacement gives the disk of a VM to a holder. Any other change
      * would make the disk's path unknown in a preview.
@@ -73,7 +78,7 @@ export function dataDiskProvider(
       return Promise.resolve({ changes: moves || (olds.order.host !== news.order.host && !isMigrated) });
     },
     update: async (_id: string, olds: DataDiskInputs, news: DataDiskInputs) => ({
-      outs: await provide(news, olds.volume),
+      outs: await provide(news, olds.volume === '' ? { is: 'vm' } : { is: 'holder', volume: olds.volume }),
     }),
     delete: () => Promise.resolve(),
   };

@@ -30,7 +30,7 @@ import { eachDisk, keyOf } from '../clients/diskSlots.js';
 import { named, ended } from '../runtime/words.js';
 import { askedMachineOfStep, unlessDown } from '../node/unlessDown.js';
 import { recordedCustody } from '../dataDisk/custody.js';
-import { provideDataDisk } from '../dataDisk/provide.js';
+import { type DiskOwner, provideDataDisk } from '../dataDisk/provide.js';
 import { nextVmOf } from '../runtime/contract/nodeChange.js';
 
 const refusal = refusalsAbout('storage');
@@ -94,9 +94,14 @@ export async function provideHolders(
   recorded: Record<number, string>,
 ): Promise<void> {
   for (const { slot = 1, size, storage } of disks) {
-    // An order without a description would leave the disk with its VM.
-    const order = { ...userOf(step), slot, size, storage, description: 'its next VM' };
-    await provideDataDisk(step.session.proxmox.writer, order, true, recorded[slot] ?? '');
+    const volume = recorded[slot];
+    const owner: DiskOwner = volume ? { is: 'holder', volume } : { is: 'vm' };
+    await provideDataDisk(
+      step.session.proxmox.writer,
+      { ...userOf(step), slot, size, storage },
+      { is: 'replaced' },
+      owner,
+    );
   }
 }
 

@@ -3,7 +3,7 @@ import { ProxmoxError } from '../../../operations/src/clients/proxmox/request';
 import { type DataDiskSizeInputs, dataDiskSizeProvider } from '../../../operations/src/lifecycle/dataDiskProviders';
 import { growDataDisk } from '../../../operations/src/dataDisk/grow';
 import { handOver, refuseUsedDisk, reattachAndStart, usesDataDisk } from '../../../operations/src/dataDisk/handOver';
-import { provideDataDisk } from '../../../operations/src/dataDisk/provide';
+import { OWNED_BY_VM, provideVolume } from './provideVolume';
 import { withDataDisk } from '../../../operations/src/dataDisk/custody';
 import type { DataDiskOrder } from '../../../operations/src/dataDisk/holder';
 import { refuseOwnedDisk, saveDataDisks } from '../../../operations/src/dataDisk/ownedDisk';
@@ -40,7 +40,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
   const api = labApi(() => lab);
   const config = async (vmid: number, host = 'odin') =>
     (await lab.ok('GET', `nodes/${host}/qemu/${vmid}/config`)) as Record<string, unknown>;
-  const provide = (change: Partial<DataDiskOrder> = {}) => provideDataDisk(api, { ...ORDER, ...change });
+  const provide = (change: Partial<DataDiskOrder> = {}) => provideVolume(api, { ...ORDER, ...change });
   const createVm = (disks: Record<string, string>, running = true): void => {
     const options = { scsi0: 'vms-ceph:8', ...disks };
     lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options, running });
@@ -55,7 +55,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
         if (path.endsWith('?type=vm')) return Promise.resolve(listed.map((row) => ({ ...row, status: 'running' })));
         return path.includes('/8005/') ? Promise.reject(new ProxmoxError('no answer', status)) : api.call(method, path);
       };
-      return provideDataDisk(Object.assign(Object.create(api) as typeof api, { call }), ORDER);
+      return provideVolume(Object.assign(Object.create(api) as typeof api, { call }), ORDER);
     };
     await assert.rejects(provideWith(500), /no answer/);
     assert.equal(await provideWith(595), VOLUME, 'its host is down');
@@ -76,7 +76,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     const answering = (start: string, answer: () => Promise<unknown>) => {
       const call = <T>(method: string, path: string) =>
         (path.startsWith(start) ? answer() : api.call(method, path)) as Promise<T>;
-      return provideDataDisk({ ...api, call }, ORDER);
+      return provideVolume({ ...api, call }, ORDER);
     };
     await assert.rejects(
       answering('/cluster/options', async () => ({ 'next-id': { enforce: 1 } })),
@@ -124,14 +124,14 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     it('are not confused if the volume is in its slot', async () => {
       lab.cluster.byHand.create({ name: 'k8s-work-1', vmid: 8004, host: 'odin', options: {}, running: false });
       const seen = withVolume(8004, 'scsi1');
-      assert.equal(await provideDataDisk(seen, ORDER), VOLUME);
+      assert.equal(await provideVolume(seen, ORDER), VOLUME);
       assert.equal(await usesDataDisk(seen, ORDER), false);
       await growDataDisk({ ...seen, task: () => assert.fail('the volume was resized') }, ORDER);
     });
 
     it('are not confused if a rescan has given the volume to the holder', async () => {
       await provide();
-      await assert.rejects(provideDataDisk(withVolume(HOLDER, 'unused0'), ORDER), /Do not delete this VM/);
+      await assert.rejects(provideVolume(withVolume(HOLDER, 'unused0'), ORDER), /Do not delete this VM/);
     });
   });
 
@@ -141,7 +141,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
 
     it('stays with the VM until it is replaced', async () => {
       create(ORDER.description);
-      assert.equal(await provide(), '');
+      assert.equal(await provide(), OWNED_BY_VM);
       assert.equal(lab.cluster.site.vms.find(HOLDER), undefined);
     });
 
@@ -163,7 +163,7 @@ describe('the data disk of a node, on the API of Proxmox', () => {
 
     it('moves to a protected holder if the VM is replaced with the same release', async () => {
       create(ORDER.description);
-      assert.equal(await provideDataDisk(api, ORDER, true), VOLUME);
+      assert.equal(await provideVolume(api, ORDER, { is: 'replaced' }), VOLUME);
       assert.equal(await handOver(api, user), VOLUME);
       assert.equal((await config(HOLDER))['protection'], 1);
     });
@@ -400,7 +400,15 @@ describe('the data disk of a node, on the API of Proxmox', () => {
     const shared = await provide({ storage: 'vms-ceph' });
     const { content } = lab.cluster.site.volumes.get(shared, 'thor');
     lab.cluster.byHand.remove(HOLDER, { keepDisks: true });
-    assert.equal(await provideDataDisk(api, { ...ORDER, storage: 'vms-ceph', host: 'thor' }, true, shared), shared);
+    assert.equal(
+      await provideVolume(
+        api,
+        { ...ORDER, storage: 'vms-ceph', host: 'thor' },
+        { is: 'replaced' },
+        { is: 'holder', volume: shared },
+      ),
+      shared,
+    );
     assert.equal((await config(HOLDER, 'thor'))['unused0'], shared);
     assert.equal(lab.cluster.site.volumes.get(shared, 'thor').content, content);
   });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { provideDataDisk } from '../../../operations/src/dataDisk/provide';
+import { OWNED_BY_VM, provideVolume } from './provideVolume';
 import { dataDiskProvider } from '../../../operations/src/lifecycle/dataDiskProviders';
 import { runEnvironment, type RunContext } from '../../../operations/src/runtime/contract/runContext';
 import { Lab } from '../../lab/proxmox/harness';
@@ -19,7 +19,7 @@ describe('a data disk that its VM owns, while the VM stays', () => {
     const api = labApi(() => lab);
     for (const description of [`${OLD}\n\nHas the photos.`, 'Managed by Terraform']) {
       lab.cluster.byHand.edit(8004, { description });
-      assert.equal(await provideDataDisk(api, { ...ORDER, description: OLD }), '');
+      assert.equal(await provideVolume(api, { ...ORDER, description: OLD }), OWNED_BY_VM);
     }
   });
 

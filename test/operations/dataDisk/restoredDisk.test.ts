@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { provideDataDisk } from '../../../operations/src/dataDisk/provide';
+import { provideVolume } from './provideVolume';
 import type { Api } from '../../../operations/src/dataDisk/holder';
 import { giveDiskBack, type RestoredDisk } from '../../../operations/src/dataDisk/restoredDisk';
 import { diskBackupsCheck } from '../../../operations/src/verify/diskBackups';
@@ -37,7 +37,7 @@ describe("a data disk in Proxmox's backups", () => {
       name: 'w1',
       vmid: 8004,
       host: 'odin',
-      options: { scsi1: await provideDataDisk(api, DISK) },
+      options: { scsi1: await provideVolume(api, DISK) },
     });
     volume(VOLUME).content.state['data'] = 'earlier';
     restoreAs(900);
@@ -94,7 +94,7 @@ describe("a data disk in Proxmox's backups", () => {
   it('returns after a deleted disk on Ceph, where Proxmox cannot remove the entry of a missing image', async () => {
     for (const { vmid } of lab.cluster.site.vms.all()) lab.cluster.byHand.remove(vmid);
     const disk = { ...DISK, storage: 'vms-ceph', recorded: `vms-ceph:vm-${HOLDER}-disk-0` };
-    lab.cluster.site.volumes.free(volume(await provideDataDisk(api, disk)));
+    lab.cluster.site.volumes.free(volume(await provideVolume(api, disk)));
     restoreAs(900, 'vms-ceph');
 
     assert.equal(await giveDiskBack(api, disk), disk.recorded);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { parseDataDisk } from '../../../operations/src/clients/talosOutput';
 import { handOver, handOverProblem, reattachAndStart } from '../../../operations/src/dataDisk/handOver';
-import { provideDataDisk } from '../../../operations/src/dataDisk/provide';
+import { provideVolume } from './provideVolume';
 import { withDataDisk } from '../../../operations/src/dataDisk/custody';
 import { diskOfHolder, type Api } from '../../../operations/src/dataDisk/holder';
 import { refuseOwnedDisk } from '../../../operations/src/dataDisk/ownedDisk';
@@ -18,7 +18,7 @@ describe('several data disks of a node', () => {
 
   const api = labApi(() => lab);
   const provide = (slot: number) =>
-    provideDataDisk(api, { ...NODE, slot, storage: 'local-lvm', size: 20, description: 'next' }, true);
+    provideVolume(api, { ...NODE, slot, storage: 'local-lvm', size: 20, description: 'next' }, { is: 'replaced' });
   const create = (disks: Record<string, string>, vmid = 8004) =>
     lab.cluster.byHand.create({
       name: 'work-1',

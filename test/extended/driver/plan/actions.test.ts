@@ -70,7 +70,7 @@ describe('what an owner does in Proxmox', () => {
 
   beforeEach(async () => {
     lab = await Lab.start();
-    await provideDataDisk(writer, { ...user, storage: 'local-lvm', size: SIZE, description: '' });
+    await provideDataDisk(writer, { ...user, storage: 'local-lvm', size: SIZE }, { is: 'kept' }, { is: 'unrecorded' });
     const options = {
       ...{ onboot: '1', scsihw: 'virtio-scsi-pci', smbios1: `uuid=${uuid}`, tags: `${cluster};prox-ops;worker` },
       ...{ scsi0: 'vms-ceph:8', scsi1: `${VOLUME},serial=data,cache=writeback` },

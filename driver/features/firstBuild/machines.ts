@@ -63,7 +63,7 @@ export async function readJoinProgress(asked: NewMachine): Promise<JoinProgress>
   if (answer.machine === 'in maintenance') return { stage: 'maintenance', reported: 'Talos is in maintenance mode' };
   if (answer.machine === 'ours') {
     const { stage, unmet } = answer.value;
-    const found = await readUnmetCondition(talos, address, unmet);
+    const found = await readUnmetCondition(talos, address, { unmet });
     const applies = found && (found.kind !== 'waits for disk' || hasSingleController(node));
     const cause = applies ? `${found.message} ${found.advice}` : await wrongEndpoint(asked);
     return { stage, reported: `Talos is ${stage}${unmet.length > 0 ? ` (${unmet.join('; ')})` : ''}`, cause };

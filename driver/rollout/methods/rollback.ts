@@ -1,11 +1,15 @@
 import { isWithoutApi } from '@prox-ops/operations/lifecycle/withoutApi';
 import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
-import { findOutsideCause, staysUnreachableAlone } from '@prox-ops/operations/node/ownFault';
+import {
+  judgeFailure,
+  judgeUnconfigured,
+  recordedFailure,
+  type RollbackEvidence,
+} from '@prox-ops/operations/node/ownFault';
 import { messageOf } from '@prox-ops/operations/runtime/errors';
 import type { Step } from '@prox-ops/operations/step/step';
 import { NodeSteps } from '@prox-ops/operations/lifecycle/nodeSteps';
 import { changeNodes, type Ending, type ChangeMethod, type Rollback } from '@prox-ops/operations/procedure/changeNodes';
-import type { RollbackFacts } from '@prox-ops/operations/procedure/recovery';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { ReleaseTarget } from '@prox-ops/operations/runtime/contract/contract';
 import { named, sentence } from '@prox-ops/operations/runtime/words';
@@ -58,8 +62,8 @@ async function planRollback(run: Run, node: PlannedNode, failure: Failure, rever
   // In the plan of a resumed run, its VM has the new release already. After a manual change, the state is behind.
   const release = node.unrecorded.release ? node.ran : joined;
   const steps = new NodeSteps(inputs, stepOptions(run, name));
-  const { withoutApi = false, ...evidence } = await findEvidence(steps, lease, failure);
-  const facts = { ...evidence, manual: config.rollout.rollback === 'manual' };
+  const { withoutApi = false, evidence } = await findEvidence(steps, lease, failure);
+  const facts = { evidence, manual: config.rollout.rollback === 'manual' };
   const notNow = (obstacle: string): Rollback => ({ ...facts, obstacle, run: () => Promise.resolve('refused') });
   const impossible = (obstacle: string): Rollback => ({ ...notNow(obstacle), isImpossible: true });
   if (!release) return impossible('It ran no release before.');
@@ -86,7 +90,8 @@ interface Failure {
   error: unknown;
 }
 
-interface Evidence extends Pick<RollbackFacts, 'atFault' | 'outsideCause'> {
+interface Evidence {
+  evidence: RollbackEvidence;
   /** See `isWithoutApi`. */
   withoutApi?: boolean;
 }
@@ -100,14 +105,17 @@ async function findEvidence(
   lease: RolloutLease | undefined,
   { failed, error }: Failure,
 ): Promise<Evidence> {
-  const ask = <T>(question: (step: Step) => Promise<T>): Promise<T | undefined> =>
-    steps.withoutLease('join', question).catch(() => undefined);
-  if (failed === 'configure')
-    return { atFault: isRejectedByTalos(messageOf(error)) || (await ask(staysUnreachableAlone)) === true };
-  if (lease) return { atFault: lease.inProgress.some(({ node, fault }) => node === steps.inputs.node.name && fault) };
-  if (failed !== 'join' || !(await ask(isWithoutApi))) return { atFault: false };
-  const outsideCause = await ask(findOutsideCause);
-  return outsideCause === undefined ? { atFault: true, withoutApi: true } : { atFault: false, outsideCause };
+  const ask = (question: (step: Step) => Promise<RollbackEvidence>): Promise<RollbackEvidence> =>
+    steps.withoutLease('join', question).catch(() => ({ is: 'none' }));
+  const [symptom, own] = [messageOf(error), lease?.inProgress.find(({ node }) => node === steps.inputs.node.name)];
+  if (failed === 'configure' && isRejectedByTalos(symptom)) return { evidence: { is: 'new failure', symptom } };
+  if (failed === 'configure') return { evidence: await ask((step) => judgeUnconfigured(step, own?.failedBefore)) };
+  if (lease || failed !== 'join') return { evidence: recordedFailure(own) };
+  // The change has begun with an API server, so the lack of one is new.
+  const evidence = await ask(async (step) =>
+    (await isWithoutApi(step)) ? judgeFailure(step, symptom) : { is: 'none' },
+  );
+  return { evidence, withoutApi: evidence.is === 'new failure' };
 }
 
 /**

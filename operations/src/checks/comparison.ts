@@ -10,7 +10,7 @@ import type { Finding } from '../runtime/findings/finding.js';
 import { counted } from '../runtime/words.js';
 import { isAcceptedMissing, subjectOn } from '../workloads/accepted.js';
 import { containersOf, hasCrashedLately } from '../workloads/podState.js';
-import { isEssential, subjectOfSystemPod } from './essentialPods.js';
+import { isEssential, subjectOfSystemPod } from '../node/essentialPods.js';
 import { earlySigns, keyOf } from './pods.js';
 import { isSystemPod } from './systemPods.js';
 

@@ -11,7 +11,7 @@ import { isProbe } from './probe/manifest.js';
 import { awaitsNewerApi } from '../cluster/staticPods.js';
 import { counted, named } from '../runtime/words.js';
 import { referenceTo } from '../cluster/timeoutReasons.js';
-import { isEssential, runsOnServingNode } from './essentialPods.js';
+import { isEssential, runsOnServingNode } from '../node/essentialPods.js';
 
 /** Everything else depends on these pods, so each must be Ready. */
 export const CRITICAL_NAMESPACES = ['kube-system'];

@@ -6,7 +6,7 @@ import type { FindingWith } from '../runtime/findings/finding.js';
 import { isAcceptedMissing, nodeSubject } from '../workloads/accepted.js';
 import { workloadOf } from '../workloads/objects.js';
 import { notReadyFor } from '../workloads/podState.js';
-import { isEssential, runsOnServingNode, subjectOfSystemPod } from './essentialPods.js';
+import { isEssential, runsOnServingNode, subjectOfSystemPod } from '../node/essentialPods.js';
 import { CRITICAL_NAMESPACES, earlySigns } from './pods.js';
 
 /** Milliseconds. On a slow machine, a scheduler that has lost its lease is back within this time. */

@@ -1,6 +1,6 @@
 import { parseArp } from '../clients/neighbours.js';
 import { readNicAddresses } from '../clients/proxmox/guestAgent.js';
-import { readPath } from '../clients/proxmox/reads.js';
+import { hasSucceeded, readTaskRows } from '../clients/proxmox/reads.js';
 import type { Session } from '../clients/session.js';
 import type { CauseKind } from '../runtime/findings/causeKinds.js';
 import type { Evidence } from '../runtime/findings/destructive.js';
@@ -118,13 +118,8 @@ export async function readMinutesSinceRestart(
 ): Promise<number | undefined> {
   const guest = guestOf(facts, node.member);
   if (!guest || !isUnreachableVm(facts, node)) return undefined;
-  const path = `/nodes/${guest.host}/tasks?vmid=${guest.vmid}&limit=50`;
-  const tasks = await tryRead(() =>
-    readPath<{ type: string; status?: string; starttime: number }[]>(proxmox.writer, path),
-  );
-  const last = valueOf(tasks)?.find(
-    ({ type, status = '' }) => /^qm(reset|reboot|start)$/.test(type) && /^(OK|WARNINGS)/.test(status),
-  );
+  const tasks = await tryRead(() => readTaskRows(proxmox.writer, { host: guest.host, vmId: guest.vmid }, 50));
+  const last = valueOf(tasks)?.find((task) => /^qm(reset|reboot|start)$/.test(task.type) && hasSucceeded(task));
   if (!last) return undefined;
   const { conditions } = kubernetesNodeOf(facts, node.member)?.status ?? {};
   const noticed = conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime;

@@ -29,7 +29,7 @@ import {
 } from './facts.js';
 import { isUnreachableVm } from './sharedOutage.js';
 import { findUnavailableVolume } from './unavailableVolume.js';
-import { readUnmetCondition } from './unmetCondition.js';
+import { readUnmetCondition, readSystemPods } from './unmetCondition.js';
 import { readVmDisks } from './vmDisks.js';
 import type { ClusterView } from '../cluster/view.js';
 import type { Step } from '../step/step.js';
@@ -85,7 +85,7 @@ export async function readFacts(
     if (!mayRun(facts, node)) {
       // The run that has it out of service may wait for this.
       if (member.isOut && guestOf(facts, member)?.running && !isReady(facts, member))
-        node.condition = await readUnmetCondition(clients.talos, member.address);
+        node.condition = await readCondition(view, facts, member);
       return;
     }
     if (member.role === 'controlplane') await readControlPlane(clients, facts, node);
@@ -93,7 +93,7 @@ export async function readFacts(
     const answer = await readCaCertificates(clients.talos, member.address);
     node.machine = answer.machine === 'ours' ? { ...answer, value: differingCas(answer, own) } : answer;
     if (node.machine.machine === 'ours' && node.machine.value.length === 0)
-      node.condition = await readUnmetCondition(clients.talos, member.address);
+      node.condition = await readCondition(view, facts, member);
     const { uuid } = member;
     if (uuid !== undefined && ['ours', 'in maintenance'].includes(answer.machine))
       node.otherUuid = valueOf(await tryRead(() => otherMachineAt(clients.talos, { ...member, uuid })));
@@ -133,6 +133,12 @@ export async function readListedFacts(
 async function readLinstor(view: ClusterView, { kubernetes }: Lists): Promise<Lists['linstor']> {
   const { linstor } = view.session;
   return linstor && 'value' in kubernetes ? tryRead(() => view.once(readView, linstor)) : undefined;
+}
+
+function readCondition(view: ClusterView, facts: DiagnosisFacts, member: Member): Promise<NodeFacts['condition']> {
+  return readUnmetCondition(view.session.talos, member.address, {
+    pods: () => readSystemPods(view, member, 'value' in facts.kubernetes),
+  });
 }
 
 /** Only a node that was suspect has been asked about its machine. */

@@ -1,10 +1,13 @@
 import { randomBytes } from 'node:crypto';
+import type { Pod } from '../clients/kubernetesObjects.js';
 import { parseArp } from '../clients/neighbours.js';
 import type { Talos } from '../clients/talos.js';
+import type { ClusterView } from '../cluster/view.js';
 import { messageOf } from '../runtime/errors.js';
 import { OUTSIDE_KINDS, type OutsideKind } from '../runtime/findings/causeKinds.js';
 import { tryRead, valueOf } from '../runtime/read.js';
 import { named } from '../runtime/words.js';
+import { containersOf } from '../workloads/podState.js';
 
 /* Why a machine answers, but does not finish its boot. Talos names only the symptom, such as "kubelet not running". */
 
@@ -26,6 +29,26 @@ interface Machine {
   address: string;
 }
 
+interface Known {
+  /** Of its status, if the caller has read that. */
+  unmet?: readonly string[];
+  /** The status of its system pods. Absent in a first build, where no container has had its image before. */
+  pods?: () => Promise<Pod['status'][]>;
+}
+
+/** The status of the pods that a node needs. Without the Kubernetes API, only the static ones matter, and Talos has their status. */
+export async function readSystemPods(
+  view: ClusterView,
+  node: { name: string; address: string },
+  hasApi: boolean,
+): Promise<Pod['status'][]> {
+  if (!hasApi) return view.session.talos.specs(node.address, 'staticpodstatuses');
+  return (await view.pods())
+    .filter(({ metadata, spec }) => spec?.nodeName === node.name && metadata.namespace === 'kube-system')
+    .filter(({ metadata }) => metadata.ownerReferences?.some(({ kind }) => kind === 'DaemonSet' || kind === 'Node'))
+    .map(({ status }) => status);
+}
+
 const LONGEST_QUOTE = 200;
 /** Seconds after its start in which a machine gets the time from a server that answers. */
 const SYNCS_WITHIN = 120;
@@ -37,12 +60,11 @@ const MAY_BE_LOOKUP = /lookup |no answer within/;
 /**
  * Undefined if the machine shows no cause, or does not answer. Only what it waits for counts: a dead name server does not explain
  * an etcd that crashes. Changes nothing, and never throws.
- * @param unmet of its status, if the caller has read that.
  */
 export async function readUnmetCondition(
   talos: Machine['talos'],
   address: string,
-  unmet?: readonly string[],
+  { unmet, pods }: Known = {},
 ): Promise<UnmetCondition | undefined> {
   const machine = { talos, address };
   const all = unmet ?? (await answerTo(() => talos.machineStatus(address)))?.unmet ?? [];
@@ -51,8 +73,8 @@ export async function readUnmetCondition(
   const stopped = ['kubelet', 'etcd'].filter((name) => lacks(new RegExp(`^services:.*${name} not running`)));
   const questions = [
     ...stopped.map((name) => crashOf(machine, name)),
-    ...(stopped.length > 0 ? [failedPull(machine, 'machined'), awaitedDisk(machine)] : []),
-    ...(lacks(/^(nodeReady|staticPods):/) ? [failedPull(machine, 'kubelet')] : []),
+    ...(stopped.length > 0 ? [pullOfService(machine, stopped), awaitedDisk(machine)] : []),
+    ...(lacks(/^(nodeReady|staticPods):/) ? [pullOfPod(machine, pods)] : []),
   ];
   return (await Promise.all(questions.map((one) => answerTo(() => one)))).find((one) => one !== undefined);
 }
@@ -85,11 +107,31 @@ async function withoutTime(machine: Machine): Promise<UnmetCondition | undefined
   };
 }
 
-/** The log has the images and mirrors that the machine really uses. An application's image keeps no node from working. */
-async function failedPull(machine: Machine, log: 'machined' | 'kubelet'): Promise<UnmetCondition | undefined> {
-  const lines = await machine.talos.logs(machine.address, log);
-  const line = lines.findLast((one) => FAILED_PULL.test(one) && (log === 'machined' || one.includes('kube-system')));
+/* A log also has the pulls that succeeded later. So it only says why something waits for its image now. */
+
+/** Talos pulls the image of a service while it prepares that. From 1.15 on, it lists etcd only afterwards. */
+async function pullOfService(machine: Machine, stopped: string[]): Promise<UnmetCondition | undefined> {
+  const { talos, address } = machine;
+  const states = await Promise.all(stopped.map((name) => answerTo(() => talos.serviceState(address, name))));
+  if (!states.some((state) => state === undefined || /^Preparing|\bpull/.test(state))) return undefined;
+  const line = (await talos.logs(address, 'machined')).findLast((one) => FAILED_PULL.test(one));
+  return line === undefined ? undefined : failedPull(machine, line);
+}
+
+/** An application's image keeps no node from working. */
+async function pullOfPod(machine: Machine, pods: Known['pods']): Promise<UnmetCondition | undefined> {
+  const lines = await machine.talos.logs(machine.address, 'kubelet');
+  const line = lines.findLast((one) => FAILED_PULL.test(one) && one.includes('kube-system'));
   if (line === undefined) return undefined;
+  const waitsForImage = (status: Pod['status']): boolean =>
+    containersOf({ metadata: { name: '' }, ...(status && { status }) }).some(({ state }) =>
+      /^(ImagePullBackOff|ErrImagePull)$/.test(state?.waiting?.reason ?? ''),
+    );
+  return !pods || (await pods()).some(waitsForImage) ? failedPull(machine, line) : undefined;
+}
+
+/** @param line of a log, which has the images and mirrors that the machine really uses. */
+async function failedPull(machine: Machine, line: string): Promise<UnmetCondition> {
   const message = `The machine has failed to pull ${FAILED_PULL.exec(line)?.[1]} from its registry (${reasonIn(line)}).`;
   if (line.includes('not found'))
     return {

@@ -70,6 +70,8 @@ export interface NodeInProgress {
   undo?: Undo;
   /** What its last step has found wrong with the node itself. Only then may it be rolled back automatically. */
   fault?: string;
+  /** What did not work before its change, and so allows no rollback. See `earlierFailures.ts`. */
+  failedBefore?: string[];
 }
 
 /** What a person has set on a Node. No kubelet and no controller would set it again on a new one. */
@@ -150,6 +152,7 @@ const PARTS = [
   ['prox-ops.io/boots-until', 'bootsUntil'],
   ['prox-ops.io/default-entry', 'defaultEntry'],
   ['prox-ops.io/wants-new-vm', 'wantsNewVm'],
+  ['prox-ops.io/failed-before', 'failedBefore'],
 ] as const satisfies [string, keyof NodeInProgress][];
 
 /** The record with this node added or updated. */

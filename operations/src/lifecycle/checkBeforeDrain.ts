@@ -4,6 +4,7 @@ import { recordNamePaths } from '../checks/outsideNames.js';
 import { ownChecksBefore } from '../checks/own/steps.js';
 import { checkContextOf } from '../checks/runner.js';
 import { type HeldLease, recordProgress } from '../lease/rolloutLease.js';
+import { recordFailures } from '../node/earlierFailures.js';
 import { recordManualMetadata } from '../node/recreatedNode.js';
 import { recordServed } from '../node/servedRecords.js';
 import type { Step } from '../step/step.js';
@@ -51,5 +52,6 @@ export async function checkBeforeDrain(step: Step, lease: HeldLease): Promise<vo
     return checkBeforeDrain(step, lease);
   }
   await recordManualMetadata(step);
+  if (lease.wasInService) await recordFailures(step, view, leaving.hasVm);
   step.report('all checks passed');
 }

@@ -421,7 +421,14 @@ async function unhealthy(step: Step, health: HealthReport): Promise<never> {
     ...(await wayPastBrokenNodes(step, subjects)),
   };
   const failure = refusal('health-check-fails', { ...aboutNode(node.name), message, remedy });
-  throw fault === '' ? failure : await blame(step, failure, fault);
+  throw fault === ''
+    ? failure
+    : await blame(
+        step,
+        failure,
+        fault,
+        failed.flatMap(({ problems = [] }) => problems.filter((one) => one.node === node.name)),
+      );
 }
 
 /**

@@ -3,13 +3,14 @@ import { StepError } from '../runtime/findings/refusal.js';
 import {
   decideRecovery,
   notRolledBack,
-  whyNoRollback,
+  decideRollback,
   type RecoveryDecision,
   type RecoveryFacts,
   type ChangeProgress,
   type RollbackFacts,
 } from './recovery.js';
 import { ended, withNext } from '../runtime/words.js';
+import type { NewFailure } from '../node/ownFault.js';
 
 /** One way to change one node. It throws when something fails, and makes no decision about what follows. */
 export interface ChangeMethod {
@@ -40,8 +41,8 @@ export interface ChangeMethod {
 export interface Rollback extends RollbackFacts {
   /** The obstacle also stops the command `rollback`, so the advice leaves that out. */
   isImpossible?: boolean;
-  /** Runs the procedure again, with the previous release. */
-  run: (why: string) => Promise<Ending>;
+  /** Runs the procedure again, with the previous release. It cannot be called without the evidence. */
+  run: (why: string, evidence: NewFailure) => Promise<Ending>;
 }
 
 /** A batch ends with the first of these that one of its nodes has. */
@@ -206,11 +207,11 @@ async function rollBackOrHold(node: Decided, othersOut: boolean, run: Run): Prom
   const isImpossible = typeof rollback !== 'string' && rollback.isImpossible;
   end({ method, error: isImpossible ? withoutRollbackAdvice(error) : error }, 'unfinished', run);
   if (typeof rollback === 'string') return hold(rollback);
-  const why = whyNoRollback(name, rollback, othersOut);
-  if (why !== undefined) return hold(why);
+  const failure = decideRollback(name, rollback, othersOut);
+  if (typeof failure === 'string') return hold(failure);
   try {
     saveLogs?.();
-    const ending = await rollback.run(reasonOf(error));
+    const ending = await rollback.run(reasonOf(error), failure);
     if (ending === 'refused' || ending === 'locked') return hold('The rollback could not start.');
     return ending === 'changed' ? 'rolled back' : ending;
   } catch (trouble) {

@@ -1,3 +1,4 @@
+import type { NewFailure, RollbackEvidence } from '../node/ownFault.js';
 import type { Phase } from '../runtime/contract/table.js';
 import { proxOps } from '../runtime/findings/remedy.js';
 
@@ -18,10 +19,8 @@ export interface ChangeProgress {
 }
 
 export interface RollbackFacts {
-  /** There is evidence against the node itself. Where it has failed says nothing about that. */
-  atFault: boolean;
-  /** What explains the failure instead, in sentences, if its error does not say that. */
-  outsideCause?: string | undefined;
+  /** Where the node has failed says nothing about its release. */
+  evidence: RollbackEvidence;
   /** `rollout.rollback: manual` */
   manual: boolean;
   /** Why this run cannot give it its previous release, in sentences. */
@@ -45,7 +44,7 @@ export interface RecoveryDecision {
    * - refuse: change nothing.
    * - restore: return the node to service as it was.
    * - finish: continue its change to the end.
-   * - roll back: give it its previous release, unless `whyNoRollback` has a reason. Then it is held.
+   * - roll back: give it its previous release, unless `decideRollback` has a reason against it. Then it is held.
    * - hold: leave it as it is and keep the lease, so that no other node is touched.
    */
   action: 'refuse' | 'restore' | 'finish' | 'roll back' | 'hold';
@@ -92,18 +91,19 @@ function afterFailedJoin({ machine, failed, onlyForwards, isReversible }: Recove
   return hasNewMachineFailed ? { action: 'roll back' } : { action: 'hold', reason: onlyForwards };
 }
 
-/** @param othersOut other nodes of its batch stay out of service. @returns undefined if the failed node is rolled back. */
-export function whyNoRollback(
+/** @param othersOut other nodes of its batch stay out of service. @returns the failure for which the node is rolled back, or why it is not. */
+export function decideRollback(
   node: string,
-  { atFault, outsideCause, manual, obstacle }: RollbackFacts,
+  { evidence, manual, obstacle }: RollbackFacts,
   othersOut: boolean,
-): string | undefined {
+): NewFailure | string {
   // A rollback is another change, and its checks need the other nodes.
   if (othersOut) return 'Another node of its batch is out of service, too.';
   // For example, Proxmox has missed a request, or an application on another node is down. The previous release would fail, too.
-  if (!atFault) return outsideCause ?? `Nothing shows that ${node} itself causes the failure.`;
+  if (evidence.is === 'explained') return evidence.why;
+  if (evidence.is === 'none') return `Nothing shows that ${node} itself causes the failure.`;
   // The user wants to examine a failed node first.
   if (manual) return 'The setting rollout.rollback is manual.';
   // The previous release cannot run here any more, for example because etcd was upgraded.
-  return obstacle;
+  return obstacle ?? evidence;
 }

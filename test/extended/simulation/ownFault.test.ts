@@ -75,6 +75,63 @@ describe('a node whose release is not at fault', () => {
   });
 });
 
+describe('a failure after an upgrade', () => {
+  const OLD_LINE =
+    '{"err":"failed to pull and unpack image \\"a.io/cni:v1\\": i/o timeout","pod":{"namespace":"kube-system"}}';
+
+  for (const [reason, exitCode] of [
+    ['CrashLoopBackOff', 3],
+    ['ImagePullBackOff', 4],
+  ] as const)
+    it(`ends with exit code ${exitCode} if the log has a failed pull, and the pod is in ${reason} now`, async () => {
+      const broken: Event = { step: 'roll', request: 1, fault: { kind: 'bad machine', how: 'kubelet' } };
+      const site = await Scenario.start({ nodes: ['w1'], method: 'upgrade', keepsDisks: true }, broken);
+      const { world } = site;
+      const { onSession } = world;
+      const pod = {
+        metadata: {
+          name: 'agent',
+          namespace: 'kube-system',
+          ownerReferences: [{ kind: 'DaemonSet', name: 'agent', controller: true }],
+        },
+        spec: { nodeName: 'w1' },
+        status: { containerStatuses: [{ state: { waiting: { reason } } }] },
+      };
+      world.onSession = (session) => {
+        onSession(session);
+        const { talos, kubernetes } = session;
+        const [{ machineStatus, logs }, list] = [talos, kubernetes.list.bind(kubernetes)];
+        const fails = (address = world.machines.of('w1')!.address): boolean =>
+          world.machines.at(address)?.broken !== undefined;
+        talos.machineStatus = async (address) => ({
+          ...(await machineStatus(address)),
+          ...(fails(address) && { ready: false, unmet: ['nodeReady: node not ready'] }),
+        });
+        talos.logs = async (address, source) => (fails(address) ? [OLD_LINE] : logs(address, source));
+        kubernetes.list = (async (...args: Parameters<typeof list>) => {
+          const found = await list(...args);
+          return args[0] === '/api/v1/pods' && fails() ? [...(found ?? []), pod] : found;
+        }) as typeof list;
+      };
+      await site.expect(exitCode, site.roll());
+      assert.equal(/reach the registry/.test(site.story), exitCode === 4, site.story);
+    });
+
+  it('is no reason for a rollback if the node was unreachable before', async () => {
+    const day = await BadDay.start();
+    const { machines } = day.site.site.world;
+    await day.run('release v1.12.5 --kubernetes v1.34.1');
+    await day.run('roll --nodes c1,c2,c3');
+    machines.hasUplink = (vm) => vm.vmId !== 112;
+    await day.site.inProxmox(() => machines.followUplinks());
+    await day.site.shell(['qm', 'stop', '112'], 'thor');
+    const { exitCode, printed } = await day.run('roll --replace w2');
+    assert.equal(exitCode, 4, printed);
+    assert.match(printed, /had this failure before the change, for the connection to the node/);
+    assert.doesNotMatch(printed, /rolling back/);
+  });
+});
+
 describe('a node that alone stays unreachable on its new VM', () => {
   const dead = (step: string): Event => ({ step, request: 1, fault: { kind: 'bad machine', how: 'boot' } });
 

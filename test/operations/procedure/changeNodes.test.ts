@@ -45,7 +45,7 @@ describe('the procedure for a batch of nodes', () => {
       join: call('join'),
       restore: call('restore'),
       inspect: async () => progress,
-      planRollback: async () => ({ atFault: true, manual: false, run: back }),
+      planRollback: async () => ({ evidence: { is: 'new failure', symptom: 'not Ready' }, manual: false, run: back }),
     };
   }
 

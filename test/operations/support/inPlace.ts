@@ -7,6 +7,7 @@ import { requireLease } from '../../../operations/src/lease/rolloutLease';
 import type { LifecycleInputs } from '../../../operations/src/runtime/contract/contract';
 import { realReport } from '../../../operations/src/step/step';
 import { changeNodes, type ChangeMethod, type Run } from '../../../operations/src/procedure/changeNodes';
+import { recordedFailure } from '../../../operations/src/node/ownFault';
 
 // Runs one method through the procedure, without the driver. These functions throw if the node stays out of service.
 
@@ -28,7 +29,7 @@ export function changeInPlace(
     const upgrade = new Upgrade(inputs, options, change.image);
     const unstoppable = { ...options, ctx: { ...options.ctx, signal: new AbortController().signal } };
     const planRollback: ChangeMethod['planRollback'] = async () => ({
-      atFault: Boolean((await upgrade.steps.withoutLease('upgrade', requireLease)).progress.fault),
+      evidence: recordedFailure((await upgrade.steps.withoutLease('upgrade', requireLease)).progress),
       manual: false,
       run: () => changeNodes([new UpgradeRollback(inputs, unstoppable, change.previous)], run),
     });

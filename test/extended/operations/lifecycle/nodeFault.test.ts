@@ -51,6 +51,57 @@ describe('health checks after a join', () => {
     assert.equal(fault(), undefined);
   });
 
+  describe('with a DaemonSet that crashed on another node before', () => {
+    const agent = (name: string, node: string, more: object = {}): void => {
+      const conditions = [
+        { type: 'Ready', status: 'False', lastTransitionTime: new Date(world.clock.now() - 60 * MINUTE) },
+      ];
+      world.pod(name, node, { metadata: ownedBy('DaemonSet'), status: { ...crashing, conditions }, ...more });
+    };
+
+    beforeEach(async () => {
+      agent('cni-a', 'w2');
+      await leaveTurn();
+      agent('cni-b', 'w1');
+    });
+
+    it('do not blame the node for its pod of that DaemonSet', async () => {
+      await expectStepError(
+        joinTurn(),
+        /had this failure before the change, for the DaemonSet default\/cni/,
+        /would not help/,
+      );
+      assert.equal(fault(), undefined);
+    });
+
+    it('still blame the node for a new failure', async () => {
+      agent('csi', 'w1', { metadata: { ownerReferences: [{ kind: 'DaemonSet', name: 'csi', controller: true }] } });
+      await expectStepError(joinTurn(), /npx prox-ops rollback w1\n/);
+      assert.match(fault() ?? '', /default\/csi/);
+    });
+  });
+
+  it('do not blame the node for what follows from a pod network that crashed before', async () => {
+    const volumes = [{ name: 'cni', hostPath: { path: '/etc/cni/net.d' } }];
+    const agent = (nodeName: string): unknown =>
+      world.pod(`cni-${nodeName}`, nodeName, {
+        metadata: ownedBy('DaemonSet'),
+        spec: { nodeName, volumes },
+        status: { ...crashing, conditions: [] },
+      });
+    world.set({ acceptMissing: ['default/cni'] });
+    agent('w2');
+    await leaveTurn();
+    agent('w1');
+    world.ready('w1', false);
+    await expectStepError(
+      joinTurn(),
+      /had this failure before the change, for the DaemonSet default\/cni/,
+      /would not help/,
+    );
+    assert.equal(fault(), undefined);
+  });
+
   const others: [title: string, breakIt: () => void][] = [
     ['another node', () => world.ready('w3', false)],
     ['an application that crashes on it', () => world.pod('web', 'w1', { status: crashing })],

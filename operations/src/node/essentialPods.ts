@@ -1,6 +1,6 @@
 import { holds, namespacedName, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import { cordonedByUs } from '../cluster/nodes.js';
-import { isNetworkPlugin } from '../node/networkPlugins.js';
+import { isNetworkPlugin } from './networkPlugins.js';
 import { subjectOf, subjectOn } from '../workloads/accepted.js';
 import { workloadOf } from '../workloads/objects.js';
 

@@ -106,7 +106,7 @@ function witnessFor(facts: DiagnosisFacts, node: NodeFacts): NodeFacts['member']
 const MINUTE = 60_000;
 /** Kubernetes notices up to this long after a restart that the kubelet is gone. */
 const NOTICES_WITHIN = 2 * MINUTE;
-/** Without Kubernetes, nothing says when the outage began. A restart counts for this long then. */
+/** Without Kubernetes, nothing says when the outage began. A restart then counts for this long, and a start while it boots. */
 const RECENT = 60 * MINUTE;
 
 /** Undefined unless its VM is unreachable, and Proxmox has restarted it since its kubelet last reported. Never throws. */
@@ -123,7 +123,8 @@ export async function readMinutesSinceRestart(
   if (!last) return undefined;
   const { conditions } = kubernetesNodeOf(facts, node.member)?.status ?? {};
   const noticed = conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime;
-  const since = noticed === undefined ? now - RECENT : new Date(noticed).getTime() - NOTICES_WITHIN;
+  const recent = last.type === 'qmstart' ? BOOTS_WITHIN * MINUTE : RECENT;
+  const since = noticed === undefined ? now - recent : new Date(noticed).getTime() - NOTICES_WITHIN;
   const at = last.starttime * 1000;
   return at >= since ? Math.max(0, Math.floor((now - at) / MINUTE)) : undefined;
 }

@@ -359,7 +359,14 @@ export const TROUBLES: Record<CauseKind, Trouble> = {
   'no name server': without('name server'),
   'no time': without('time'),
   'no registry': without('registry'),
-  'machine silent': inMachine('w2', hang),
+  'machine silent': {
+    node: 'w2',
+    make: async (site, nodes) => {
+      // The advice for a VM that has just been started changes within minutes.
+      await site.inProxmox(() => site.site.world.clock.delay(15 * 60_000));
+      await inMachine('w2', hang).make(site, nodes);
+    },
+  },
   'talos silent': {
     node: 'c2',
     only: 'up',

@@ -3,7 +3,6 @@ import { type ClusterState, nodeState } from '@prox-ops/operations/node/status';
 import { lacksVm } from '@prox-ops/operations/diagnosis/facts';
 import { valueOf } from '@prox-ops/operations/runtime/read';
 import type { Finding } from '@prox-ops/operations/runtime/findings/finding';
-import { faults } from '@prox-ops/operations/systems/linstor/rules';
 import { planCluster, type NodePlan } from '../../config/plan';
 import { heldNodes } from '../../config/releases/held';
 import { clusterPorts } from '../engine/access/ports';
@@ -32,10 +31,13 @@ export async function stackStatus(view: StackView): Promise<StackStatus & WithVa
   const { nodes } = planCluster(config);
   await clusterPorts(stack).provideTalosctl();
   const compared = await compareNow(view, 'all');
-  const { kubernetes, lease, linstor } = compared.facts;
-  const replicas = valueOf(linstor)?.resources;
+  const { kubernetes, lease, storageApis = [] } = compared.facts;
+  const answers = storageApis.flatMap(({ state }) => valueOf(state) ?? []);
   const cluster = { nodes: (valueOf(kubernetes) ?? []).map(nodeState), ...(lease && { lease }) };
-  const state = { ...cluster, ...(replicas && { faulty: faults(replicas) }) };
+  const state = {
+    ...cluster,
+    ...(answers.length > 0 && { faulty: answers.flatMap(({ faultyReplicas }) => faultyReplicas) }),
+  };
   const kept = nodes.filter(({ slot }) => slot !== config.releases.active).map(({ name }) => name);
   const outdated = differencesIn(compared).flatMap(({ of, node }) => (of === 'release' ? node : []));
   const failedReleases = await failedReleaseFindings(stack, outdated, config);

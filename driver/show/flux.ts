@@ -1,4 +1,4 @@
-import type { FluxObject } from '@prox-ops/operations/systems/flux/check';
+import type { FluxObject } from '@prox-ops/operations/systems/flux/index';
 import { textTable } from './table';
 
 function isWaiting({ ready, suspended }: FluxObject): boolean {

@@ -1,5 +1,5 @@
 import { styleText } from 'node:util';
-import type { FluxObject } from '@prox-ops/operations/systems/flux/check';
+import type { FluxObject } from '@prox-ops/operations/systems/flux/index';
 import type { Activity } from '../run/activity';
 import type { LoggedEvent } from '../run/events';
 import { isSuccess } from '../run/outcomes';

@@ -41,7 +41,7 @@ describe('the lists of a view', () => {
     const asked: string[] = [];
     const list = async (path: string) => (asked.push(path), []);
     const view = new ClusterView({ kubernetes: { list } } as unknown as Session, []);
-    const source = { view, linstor: async () => 'ignored' as const };
+    const source = { view, apiUse: { by: 'no one' } as const };
     await Promise.all([readStorage(source), readStorage(source), readControllers(view, [])]);
     for (const kind of ['replicas', 'cephclusters', 'poddisruptionbudgets', 'deployments'])
       assert.ok(

@@ -29,6 +29,7 @@ import { StackView } from '../../engine/view';
 import { readStackSigns } from '../../plan/drift/signs';
 import { signLines } from '../../show/signs';
 import { keptLines } from '../../plan/heldNodes';
+import { unansweredApis } from '@prox-ops/operations/storage/apis';
 
 /** The fields of the JSON that do not come from the comparison. */
 type OfCommand = 'backup' | 'pause' | 'situation' | 'causes' | 'signs' | 'waiting';
@@ -108,7 +109,7 @@ function statusJson(planned: NodePlan[], status: StackStatus | undefined): objec
     ),
     differences,
     unread,
-    linstorTrouble: facts?.linstor && 'trouble' in facts.linstor ? facts.linstor.trouble : undefined,
+    linstorTrouble: unansweredApis(facts?.storageApis).find(({ system }) => system === 'LINSTOR')?.trouble,
   } satisfies Omit<Status, OfCommand>;
 }
 

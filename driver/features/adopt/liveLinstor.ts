@@ -1,7 +1,6 @@
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
-import { LinstorClient } from '@prox-ops/operations/systems/linstor/client/client';
-import { linstorTransport } from '@prox-ops/operations/clients/session';
-import { placeCounts, sameName } from '@prox-ops/operations/systems/linstor/rules';
+import { LinstorClient, linstorTransport } from '@prox-ops/operations/systems/linstor/client/index';
+import { placeCounts, sameName } from '@prox-ops/operations/systems/linstor/commands';
 import type { LiveLinstor } from './compose';
 import type { Findings } from './findings';
 import { messageOf } from '../../run/exit';

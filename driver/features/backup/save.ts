@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { mkdir, mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { exportFlux } from '@prox-ops/operations/systems/flux/export';
+import { exportFlux } from '@prox-ops/operations/systems/flux/commands';
 import { firstAnswer } from '@prox-ops/operations/clients/session';
 import { withPulumi } from '@prox-ops/operations/runtime/findings/remedy';
 import { keepSnapshot } from '@prox-ops/operations/etcd/snapshot';

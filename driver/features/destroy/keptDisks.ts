@@ -1,5 +1,5 @@
 import type { Session } from '@prox-ops/operations/clients/session';
-import { cephLostWithVms } from '@prox-ops/operations/systems/rook/teardown';
+import { cephLostWithVms } from '@prox-ops/operations/systems/rook/commands';
 import { patchesOf } from '../../../config/nodes/bootConfiguration';
 import { planCluster } from '../../../config/plan';
 import type { StackConfig } from '../../../config/schema';

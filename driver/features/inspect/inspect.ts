@@ -22,6 +22,7 @@ import {
   type LiveCluster,
 } from './read';
 import type { CustodyKind } from '@prox-ops/operations/runtime/contract/diskTerms';
+import { unansweredApis } from '@prox-ops/operations/storage/apis';
 
 /** The releases to upgrade to. Without them, the path between releases is not checked. */
 export interface TargetReleases {
@@ -151,7 +152,7 @@ function apiOutage(nodes: InspectedNode[]): PredictedOutage[] {
 }
 
 function gapsOf({ nodes, snapshot, refused, gaps }: LiveCluster, admission: Finding[]): Gap[] {
-  const { etcd, linstor, disks = {} } = snapshot;
+  const { etcd, storageApis, disks = {} } = snapshot;
   const unreachable = nodes.filter(({ name }) => !disks[name] || disks[name].isUnread).map(({ name }) => name);
   const gap = (essential: boolean, what: string, why: string | false | undefined): Gap[] =>
     why ? [{ what, why, essential }] : [];
@@ -162,7 +163,7 @@ function gapsOf({ nodes, snapshot, refused, gaps }: LiveCluster, admission: Find
     : admission.find(({ topic }) => topic === 'reachability')?.found;
   return [
     ...gap(true, 'etcd and the API servers', 'trouble' in etcd && whyNoEtcd(etcd.trouble)),
-    ...gap(true, 'The volumes in LINSTOR', linstor && 'trouble' in linstor && linstor.trouble),
+    ...unansweredApis(storageApis).flatMap(({ system, trouble }) => gap(true, `The volumes in ${system}`, trouble)),
     ...gap(true, [...refused.kinds].sort().join(', '), refused.kinds.size > 0 && 'this kubeconfig may not read them'),
     ...gaps,
     ...gap(false, `The disks of ${unreachable.join(', ')}`, whyNoDisks),

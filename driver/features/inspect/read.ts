@@ -6,9 +6,9 @@ import {
 } from '@prox-ops/operations/clients/kubernetes';
 import { fewAtOnce } from '@prox-ops/operations/clients/askNodes';
 import { holds, talosAddress, type Node, type KubeObject } from '@prox-ops/operations/clients/kubernetesObjects';
-import { LinstorClient } from '@prox-ops/operations/systems/linstor/client/client';
+import { LinstorClient, linstorTransport } from '@prox-ops/operations/systems/linstor/client/index';
 import { ProxmoxClient } from '@prox-ops/operations/clients/proxmox/client';
-import { linstorTransport, type Session } from '@prox-ops/operations/clients/session';
+import { type Session } from '@prox-ops/operations/clients/session';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { UnexpectedOutput } from '@prox-ops/operations/clients/talosOutput';
 import { isBroken } from '@prox-ops/operations/cluster/nodes';

@@ -1,5 +1,5 @@
 import { talosAddress, type Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
-import type { LinstorNode, LinstorResource } from '@prox-ops/operations/systems/linstor/client/types';
+import type { LinstorNode, LinstorResource } from '@prox-ops/operations/systems/linstor/client/index';
 import type { Session } from '@prox-ops/operations/clients/session';
 import { TalosError } from '@prox-ops/operations/clients/talos';
 import { hostsOf, type EtcdView } from '@prox-ops/operations/cluster/etcdView';

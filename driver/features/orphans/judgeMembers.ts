@@ -1,7 +1,7 @@
 import { holds, talosAddress, type Node as KubernetesNode } from '@prox-ops/operations/clients/kubernetesObjects';
 import type { EtcdMember } from '@prox-ops/operations/clients/talosOutput';
 import { findingsWithout, hostsOf, type EtcdView } from '@prox-ops/operations/cluster/etcdView';
-import { isDiskful, lastCopies, sameName } from '@prox-ops/operations/systems/linstor/rules';
+import { isDiskful, lastCopies, sameName } from '@prox-ops/operations/systems/linstor/commands';
 import { counted } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
 import type { ClusterEvidence } from './clusterEvidence';

@@ -2,7 +2,7 @@ import {
   resumeKustomizations,
   suspendKustomizations,
   type KustomizationName,
-} from '@prox-ops/operations/systems/flux/suspension';
+} from '@prox-ops/operations/systems/flux/index';
 import type { Kubernetes } from '@prox-ops/operations/clients/kubernetes';
 import { ended, withNext } from '@prox-ops/operations/runtime/words';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';

@@ -1,7 +1,7 @@
 import { holds } from '@prox-ops/operations/clients/kubernetesObjects';
 import type { ClusterSnapshot } from '@prox-ops/operations/preflight/snapshot';
 import { valueOf } from '@prox-ops/operations/runtime/read';
-import { sameName } from '@prox-ops/operations/systems/linstor/rules';
+import { nodesIn } from '@prox-ops/operations/storage/apis';
 import { OUTSIDE_KINDS } from '@prox-ops/operations/runtime/findings/causeKinds';
 import { until } from '@prox-ops/operations/runtime/time/waiting';
 import { proxOps } from '@prox-ops/operations/runtime/findings/remedy';
@@ -38,8 +38,7 @@ export function urgentConfigurations(
     ...unhealthyNodes(snapshot),
     ...waitingNodes(context.causes),
   ];
-  const isUrgent = (name: string): boolean =>
-    (nodes?.includes(name) ?? true) && needy.some((other) => sameName(other, name));
+  const isUrgent = (name: string): boolean => (nodes?.includes(name) ?? true) && needy.includes(name);
   const urgent = remaining.filter(
     ({ type, node }) => type === CONFIGURATION_TYPE && node !== undefined && isUrgent(node),
   );
@@ -56,13 +55,12 @@ export function waitingNodes(causes: RolloutContext['causes'] = []): string[] {
   return causes.flatMap(({ cause: { kind, node = [] } }) => (OUTSIDE_KINDS.some((one) => one === kind) ? node : []));
 }
 
-function unhealthyNodes({ kubernetes, linstor, apiServers = [] }: ClusterSnapshot): string[] {
+function unhealthyNodes({ kubernetes, storageApis, apiServers = [] }: ClusterSnapshot): string[] {
   const nodes = valueOf(kubernetes)?.nodes ?? [];
-  const satellites = valueOf(linstor)?.nodes ?? [];
   return [
     ...nodes.filter((node) => !holds(node, 'Ready')).map(({ metadata }) => metadata.name),
     ...apiServers.flatMap(({ node = [] }) => node),
-    ...satellites.filter(({ connection_status: status }) => status !== 'ONLINE').map(({ name }) => name),
+    ...nodesIn(storageApis, 'unconnectedNodes'),
   ];
 }
 

@@ -2,7 +2,7 @@ import type { Kubernetes } from '../clients/kubernetes.js';
 import { namespacedName, type KubeObject } from '../clients/kubernetesObjects.js';
 import { skipped, symptom, verdict, type Check } from '../cluster/check.js';
 import type { Finding } from '../runtime/findings/finding.js';
-import { fluxProblems } from '../systems/flux/check.js';
+import { fluxProblems } from '../systems/flux/index.js';
 
 type Application = KubeObject<
   { syncPolicy?: { automated?: { enabled?: boolean } } },

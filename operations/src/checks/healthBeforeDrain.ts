@@ -4,7 +4,6 @@ import { isBroken } from '../cluster/nodes.js';
 import { ClusterView } from '../cluster/view.js';
 import { readNode } from '../node/cordon.js';
 import { isAcceptedMissing } from '../workloads/accepted.js';
-import { cephCheck } from '../systems/rook/check.js';
 import {
   type Check,
   type CheckContext,
@@ -14,12 +13,11 @@ import {
   verdict,
 } from '../cluster/check.js';
 import { dnsCheck } from './dns.js';
-import { fluxBeforeCheck, fluxProblems, type FluxFinding } from '../systems/flux/check.js';
+import { fluxBeforeCheck, fluxProblems, type FluxFinding } from '../systems/flux/index.js';
 import { gpuCheck } from './gpu.js';
-import { longhornCheck } from '../systems/longhorn/check.js';
 import { podsBeforeCheck } from './pods.js';
 import { runChecks, type CheckReport, type HealthReport } from './runner.js';
-import { storageBeforeCheck } from './storage.js';
+import { ofStorageSystems, storageBeforeCheck } from './storage.js';
 import { type Step, waitFor } from '../step/step.js';
 import { recordProgress, type HeldLease } from '../lease/rolloutLease.js';
 import { mismatchText, onError } from '../runtime/errors.js';
@@ -38,9 +36,9 @@ const { blocker, warning } = findingsAbout('health');
  */
 const BEFORE_CHECKS: readonly Check[] = [
   podsBeforeCheck,
-  cephCheck,
+  ...ofStorageSystems('onlyBeforeDrain'),
   storageBeforeCheck,
-  longhornCheck,
+  ...ofStorageSystems('always'),
   fluxBeforeCheck(),
   dnsCheck,
   gpuCheck,

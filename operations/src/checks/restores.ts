@@ -7,7 +7,7 @@ import { skipped, verdict, type Check, type CheckContext, symptom } from '../clu
 import { onError } from '../runtime/errors.js';
 import type { RemainingWork } from '../runtime/time/waiting.js';
 import { installedByArgo } from './applications.js';
-import { fluxObjects } from '../systems/flux/check.js';
+import { fluxObjects } from '../systems/flux/index.js';
 import type { Writer } from './retries.js';
 import { awaitHealthy, CHECKS, type HealthReport } from './runner.js';
 import { MIB } from '../runtime/sizes.js';

@@ -13,14 +13,13 @@ import {
 import type { Finding } from '../runtime/findings/finding.js';
 import type { Step } from '../step/step.js';
 import { dnsCheck } from './dns.js';
-import { fluxCheck } from '../systems/flux/check.js';
+import { fluxCheck } from '../systems/flux/index.js';
 import { gpuCheck } from './gpu.js';
-import { longhornCheck } from '../systems/longhorn/check.js';
 import { networkCheck } from './network.js';
 import { nodesCheck } from '../cluster/nodes.js';
 import { podsCheck } from './pods.js';
 import { Retries, type Writer } from './retries.js';
-import { storageCheck } from './storage.js';
+import { ofStorageSystems, storageCheck } from './storage.js';
 import { counted, ended, named } from '../runtime/words.js';
 import { podWarningEvents } from '../cluster/timeoutReasons.js';
 import type { ClusterView } from '../cluster/view.js';
@@ -30,7 +29,7 @@ export const CHECKS: readonly Check[] = [
   nodesCheck,
   podsCheck,
   storageCheck,
-  longhornCheck,
+  ...ofStorageSystems('always'),
   fluxCheck,
   dnsCheck,
   networkCheck,

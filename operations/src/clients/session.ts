@@ -1,12 +1,10 @@
 import { createHash } from 'node:crypto';
-import type { ClusterAccess, Clock, LinstorAccess } from '../runtime/contract/contract.js';
+import type { ClusterAccess, Clock } from '../runtime/contract/contract.js';
 import { messageOf } from '../runtime/errors.js';
 import { apiServersOf, apiServerUrl, type ApiServers } from './apiServers.js';
 import { identityFrom } from './identity.js';
 import { KubernetesClient, type Kubernetes } from './kubernetes.js';
-import { httpTransport, LinstorClient, type Linstor, type LinstorTransport } from '../systems/linstor/client/client.js';
-import { forwardTransport } from '../systems/linstor/client/forward.js';
-import { readClientCertificate } from '../systems/linstor/client/tls.js';
+import { type Linstor, LinstorClient, linstorTransport } from '../systems/linstor/client/index.js';
 import { ProxmoxClient, type Proxmox } from './proxmox/client.js';
 import { TalosCli, type Talos } from './talos.js';
 
@@ -66,14 +64,6 @@ async function open(
   const givenIdentity = identity !== undefined;
   const linstor = access.linstor && new LinstorClient(linstorTransport(kubernetes, access.linstor));
   return { kubernetes, apiServers, talos, proxmox, ...(linstor && { linstor }), givenIdentity };
-}
-
-/** Connects to the controller's URL if it is set, otherwise through the API server. */
-export function linstorTransport(kubernetes: Kubernetes, access: LinstorAccess): LinstorTransport {
-  const { url, namespace, clientSecret } = access;
-  if (url === undefined) return forwardTransport(kubernetes, access);
-  if (clientSecret === undefined) return httpTransport(url);
-  return httpTransport(url, () => readClientCertificate(kubernetes, namespace, clientSecret));
 }
 
 /** Some steps run without a kubeconfig in their inputs. Then the first control plane that answers creates one. */

@@ -5,7 +5,6 @@ import { tryRead, valueOf } from '../runtime/read.js';
 import { type AcceptanceSettings, isLossAccepted } from '../storage/acceptance.js';
 import { type KeptPlaces, readKeptPlaces, sortLastCopies, unconfirmedPlaces } from '../storage/dataDisk.js';
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
-import { readView } from '../systems/linstor/placement.js';
 import { type DiagnosisFacts, type NodeFacts, kubernetesNodeOf } from './facts.js';
 import { isRecordedAsSafe } from '../dataDisk/custody.js';
 import type { ClusterView } from '../cluster/view.js';
@@ -24,17 +23,14 @@ export async function readBrokenCopies(
   broken: NodeFacts[],
   settings: LossSettings = {},
 ): Promise<void> {
-  const { talos, linstor } = view.session;
+  const { talos } = view.session;
   const isOffline = ({ member }: NodeFacts): boolean => {
     const node = kubernetesNodeOf(facts, member);
     return node !== undefined && isUnreachable(node);
   };
   // `rollout.acceptMissing` excuses another broken node, but not its replicas.
   const offline = broken.length > 1 ? broken.filter(isOffline) : [];
-  const source: StorageSource = {
-    view,
-    linstor: async () => (linstor && offline.length > 0 ? view.once(readView, linstor) : 'ignored'),
-  };
+  const source: StorageSource = { view, apiUse: { by: offline.length > 0 ? 'diagnosis' : 'no one' } };
   const storage = valueOf(await tryRead(() => readStorage(source)));
   const replicated = storage?.systems.filter((system) => 'obstacles' in system);
   for (const node of offline)

@@ -5,7 +5,6 @@ import { hasLeader } from '../cluster/etcdView.js';
 import { pressuresOn } from '../cluster/nodes.js';
 import type { NodeDifference } from '../runtime/findings/difference.js';
 import { type UnreadFact, valueOf } from '../runtime/read.js';
-import { leftoverSatellites, replicaCauses, satelliteCauses, silentController } from '../systems/linstor/causes.js';
 import { type Diagnosed, diagnosed, type NodeCause } from './cause.js';
 import { type ClusterKind, LAYERS, type NodeKind, type CauseKind } from '../runtime/findings/causeKinds.js';
 import { CLUSTER_ROWS, quotaOf, refusedForTime } from './clusterRows.js';
@@ -62,25 +61,20 @@ export function causesOf(facts: DiagnosisFacts): Diagnosed[] {
   return inOrder(facts, [
     ...ofCluster,
     ...ofNodes.map((cause) => (next && needsApi(cause) ? { ...cause, next } : cause)),
-    ...ofLinstor(facts, ofNodes),
+    ...ofStorage(facts, ofNodes),
   ]);
 }
 
-/** A node that is down or out of service explains its satellite and its replicas. */
-function ofLinstor(facts: DiagnosisFacts, ofNodes: Diagnosed[]): Diagnosed[] {
-  const { linstor, kubernetes, nodes } = facts;
-  if (!linstor || !('value' in kubernetes)) return [];
-  if (!('value' in linstor)) return [silentController(linstor.trouble)];
+/** A node that is down or out of service explains why a storage system misses it and its replicas. */
+function ofStorage(facts: DiagnosisFacts, ofNodes: Diagnosed[]): Diagnosed[] {
+  const { storageApis = [], kubernetes, nodes } = facts;
+  if (!('value' in kubernetes)) return [];
   const away = [
     ...nodes.flatMap(({ member }) => (member.isOut ? member.name : [])),
     ...kubernetes.value.flatMap((node) => (holds(node, 'Ready') ? [] : node.metadata.name)),
     ...ofNodes.flatMap(({ cause }) => (cause.isDown ? (cause.node ?? []) : [])),
   ];
-  return [
-    ...satelliteCauses(linstor.value, away),
-    ...replicaCauses(linstor.value, away).filter(({ cause }) => cause.kind !== 'satellite offline'),
-    ...leftoverSatellites(linstor.value, away),
-  ];
+  return storageApis.flatMap(({ causes }) => causes(away));
 }
 
 /** Until these are put right, the advice for a node is wrong or is refused. */

@@ -7,7 +7,7 @@ import type { Finding, FindingWith } from '../runtime/findings/finding.js';
 import { type EtcdView, memberAt } from '../cluster/etcdView.js';
 import type { NodeTarget } from '../runtime/contract/contract.js';
 import { type Read, valueOf } from '../runtime/read.js';
-import type { Satellites } from '../systems/linstor/rules.js';
+import type { StorageApiReport } from '../storage/definition.js';
 import type { RolloutLease } from '../lease/leaseRecord.js';
 import { isOutside, type UnmetCondition } from './unmetCondition.js';
 import type { VmDisks } from './vmDisks.js';
@@ -95,8 +95,8 @@ export interface DiagnosisFacts {
   /** Its `status` is 401 if an API server runs, and refuses our credentials. */
   kubernetes: Read<Node[]>;
   lease?: RolloutLease | undefined;
-  /** Absent: it was not asked, or the cluster has no LINSTOR. */
-  linstor?: Read<Satellites> | undefined;
+  /** Absent: they were not asked. */
+  storageApis?: StorageApiReport[] | undefined;
   /** The node whose logs the running command shows. Advice to read them would lead back to that command. */
   showsLogsOf?: string;
   /** Bytes. Absent: the default of etcd. */
@@ -127,14 +127,14 @@ export interface NewerRelease {
 }
 
 /** What a caller has read already. */
-export interface Lists extends Pick<DiagnosisFacts, 'proxmox' | 'kubernetes' | 'lease' | 'linstor'> {
+export interface Lists extends Pick<DiagnosisFacts, 'proxmox' | 'kubernetes' | 'lease' | 'storageApis'> {
   etcd?: Read<EtcdView> | undefined;
   apiServers?: Finding[] | undefined;
 }
 
 /** The facts that those lists have about these nodes. Pure. */
 export function listedFacts(lists: Lists, members: Member[]): DiagnosisFacts {
-  const { proxmox, kubernetes, lease, linstor, etcd, apiServers = [] } = lists;
+  const { proxmox, kubernetes, lease, storageApis, etcd, apiServers = [] } = lists;
   const nodes = members.map((given): NodeFacts => {
     const isJoining = given.isNew === true && (given.role === 'worker' || 'value' in kubernetes);
     const isOut = isJoining || lease?.inProgress.some(({ node }) => node === given.name);
@@ -143,7 +143,7 @@ export function listedFacts(lists: Lists, members: Member[]): DiagnosisFacts {
     const { found: apiServer } = apiServers.find(({ node }) => node === member.name) ?? {};
     return { member, apiServer, ...(etcd && { etcd: statusIn(etcd, member) }) };
   });
-  return { proxmox, kubernetes, lease, linstor, nodes };
+  return { proxmox, kubernetes, lease, storageApis, nodes };
 }
 
 function statusIn(etcd: Read<EtcdView>, { name, address }: Member): Read<EtcdStatus> {

@@ -1,6 +1,5 @@
 import { sumBy } from 'es-toolkit/math/sumBy';
 import type { ProxmoxSite } from '../clients/proxmox/inventory.js';
-import { gib } from '../systems/linstor/placement.js';
 import { named } from '../runtime/words.js';
 import type { WayOut } from '../runtime/findings/finding.js';
 import { proxOps } from '../runtime/findings/remedy.js';
@@ -8,6 +7,7 @@ import { command, person } from '../runtime/findings/ways.js';
 import { valueOf } from '../runtime/read.js';
 import { guestOf } from './facts.js';
 import type { Case } from './nodeCase.js';
+import { gib } from '../runtime/sizes.js';
 
 /**
  * The hosts that lack the memory to start those of these VMs that are stopped, each with a sentence. Proxmox starts them anyway,

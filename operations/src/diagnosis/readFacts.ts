@@ -12,7 +12,7 @@ import { isBroken } from '../cluster/nodes.js';
 import { isUnreachable } from '../cluster/unreachableNodes.js';
 import { readLeaseRecord } from '../lease/leaseRecord.js';
 import { tryRead, type Read, unknownOf, valueOf } from '../runtime/read.js';
-import { readView } from '../systems/linstor/placement.js';
+import { readStorageApis } from '../storage/apis.js';
 import { type LossSettings, readBrokenCopies } from './brokenCopies.js';
 import {
   type DiagnosisFacts,
@@ -35,7 +35,7 @@ import type { ClusterView } from '../cluster/view.js';
 import type { Step } from '../step/step.js';
 import { readDamage, readMinutesSinceRestart } from './evidence.js';
 
-type Clients = Pick<Session, 'kubernetes' | 'apiServers' | 'talos' | 'proxmox' | 'linstor'>;
+type Clients = Pick<Session, 'kubernetes' | 'apiServers' | 'talos' | 'proxmox'>;
 
 /** What the state says about a cluster. */
 export interface ClusterInState extends Pick<DiagnosisFacts, 'etcdQuota' | 'expiredOn' | 'etcdSnapshot'> {
@@ -74,7 +74,8 @@ export async function readFacts(
   const lists = { ...known, proxmox, ...cluster };
   const all = [...members, ...leftovers(lists, expected)];
   const facts = { ...listedFacts(lists, all), etcdQuota, expiredOn, etcdSnapshot };
-  const linstor = known.linstor ?? readLinstor(view, lists);
+  // Their controllers are pods, so they are not asked while Kubernetes is down.
+  const storageApis = 'value' in lists.kubernetes ? readStorageApis(view, known.storageApis) : known.storageApis;
   const installations = await expected.installations?.(lists);
   await fewAtOnce(facts.nodes, async (node) => {
     const { member } = node;
@@ -110,7 +111,7 @@ export async function readFacts(
   });
   await readEvidence(clients, facts, expected);
   await readCopies(view, facts, expected);
-  return { ...facts, linstor: await linstor };
+  return { ...facts, storageApis: await storageApis };
 }
 
 /** The same for a step. It has no state, so its nodes are those that Kubernetes, etcd and Proxmox list. Never throws. */
@@ -127,12 +128,6 @@ export async function readListedFacts(
   const lists = { kubernetes, etcd, proxmox, apiServers };
   const members = listedMembers(lists, settings.goneNodes);
   return readFacts(view, { members, settings, leaseNamespace: settings.leaseNamespace, now: ctx.clock.now() }, lists);
-}
-
-/** Its controller is a pod, so it is not asked while Kubernetes is down. */
-async function readLinstor(view: ClusterView, { kubernetes }: Lists): Promise<Lists['linstor']> {
-  const { linstor } = view.session;
-  return linstor && 'value' in kubernetes ? tryRead(() => view.once(readView, linstor)) : undefined;
 }
 
 function readCondition(view: ClusterView, facts: DiagnosisFacts, member: Member): Promise<NodeFacts['condition']> {

@@ -2,7 +2,7 @@ import type { Kubernetes } from '../clients/kubernetes.js';
 import { namespacedName, type VolumeClaim, type Node, type Pod, type Volume } from '../clients/kubernetesObjects.js';
 import { readExposed } from '../clients/services.js';
 import { servedMounts, serverAddresses, type ServedMount } from '../preflight/rules/pods/volumeServers.js';
-import { METADATA_SERVER, MONITOR, OSD } from '../systems/rook/daemons.js';
+import { isStorageServer } from '../storage/parts.js';
 import { isDemoted, isPrimary, switchoverHelpers } from '../workloads/cloudNativePg.js';
 import { podId } from '../workloads/replicas.js';
 
@@ -14,9 +14,7 @@ export async function needsAmong(kubernetes: Kubernetes, pods: Pod[], claims: Vo
   const volumes = (await kubernetes.list<Volume>('/api/v1/persistentvolumes')) ?? [];
   const handsOver = (pod: Pod): boolean => isPrimary(pod) || isDemoted(pod);
   const mayMatter = (pod: Pod): boolean =>
-    handsOver(pod) ||
-    [OSD, MONITOR, METADATA_SERVER].includes(pod.metadata.labels?.['app'] ?? '') ||
-    serverAddresses(pod, { claims, volumes }).length > 0;
+    handsOver(pod) || isStorageServer(pod) || serverAddresses(pod, { claims, volumes }).length > 0;
   if (!pods.some(mayMatter)) return [];
   const [nodes = [], exposed] = await Promise.all([kubernetes.list<Node>('/api/v1/nodes'), readExposed(kubernetes)]);
   const servers = switchoverHelpers(pods, exposed.services);

@@ -4,7 +4,7 @@ import { refusalsAbout } from '../runtime/findings/refusal.js';
 import { aboutNode } from '../runtime/findings/subject.js';
 import type { Step } from '../step/step.js';
 import { nodePath, readNode } from '../node/cordon.js';
-import { refuseRemoval } from '../systems/linstor/satelliteRemoval.js';
+import { refuseHarmfulTaint } from '../storage/guard.js';
 import { plannedVm } from '../vm/plannedVm.js';
 import { fenced } from '../lease/rolloutLease.js';
 import { isDeclaredOff, isUnreachable, OUT_OF_SERVICE } from '../cluster/unreachableNodes.js';
@@ -33,7 +33,7 @@ export async function declareIfOff(step: Step, isRepeat = false): Promise<void> 
         'stop its VM in Proxmox',
     );
   }
-  await refuseRemoval(step.session.kubernetes, step.node.name, OUT_OF_SERVICE);
+  await refuseHarmfulTaint(step.session.kubernetes, step.node.name, OUT_OF_SERVICE);
   await changeTaints(step, (taints) => [...taints, OUT_OF_SERVICE], step.ctx.runId);
   step.report(
     'its kubelet does not report and its VM is off. The node got the taint out-of-service, so that Kubernetes removes its pods',

@@ -84,7 +84,7 @@ export class StorageHolds {
   private async ask(pods: Pod[]): Promise<Map<string, DrainHold>> {
     const view = ClusterView.of(this.step);
     // LINSTOR has no budget, and its controller may be among the evicted pods.
-    const { systems } = await readStorage({ view, linstor: () => Promise.resolve('ignored') });
+    const { systems } = await readStorage({ view, apiUse: { by: 'no one' } });
     return new Map(
       pods.flatMap((pod) =>
         systems.flatMap((system) => system.drainHold?.(pod) ?? []).map((hold) => [podId(pod), hold] as const),

@@ -1,4 +1,4 @@
-import { resumeKustomizations } from '../systems/flux/suspension.js';
+import { resumeKustomizations } from '../systems/flux/index.js';
 import { allowDrivers } from '../lease/rolloutStatus.js';
 import { freeRecord, fromLease, leasePath, readLeaseRecord, toLease, type RolloutLease } from '../lease/leaseRecord.js';
 import { CORDONED_BY, cordonedByUs } from '../cluster/nodes.js';

@@ -7,11 +7,17 @@ import { LEASE_NAME } from '../clients/permissions.js';
 import type { Holder } from '../runtime/processes/processes.js';
 import type { HeldSetting } from '../storage/backend.js';
 import type { SeenDisk } from '../storage/dataDisk.js';
-import type { DeletedDisks } from '../systems/longhorn/objects.js';
 import type { EarlierNode } from '../workloads/earlierNodes.js';
 import type { ServedByNode } from '../workloads/served.js';
 import { baselineOfNodes, LEASE, migrateLease } from '../migrations/lease.js';
 import { orUndefined } from '../runtime/errors.js';
+
+/** Longhorn's disks that are deleted with the VM of their node. */
+interface DeletedDisks {
+  /** The machine that had them: Talos creates this id on the system disk. */
+  machineId: string;
+  uuids: string[];
+}
 
 /** A holder that does not renew for this long counts as gone, measured by the observer's clock. */
 export const LEASE_SECONDS = 30;

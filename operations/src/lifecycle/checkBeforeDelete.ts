@@ -8,7 +8,7 @@ import { drainNode, readPodsOfNode } from '../drain/drain.js';
 import { waitUntilDispensable } from '../storageSteps/keptStorage.js';
 import { stepKeepsDisk } from '../storageSteps/stepFate.js';
 import { checkKeys, noteShutdown, releaseDataDisk } from '../storageSteps/dataDisks.js';
-import { noteDeletedDisks, noteDisksOfGoneVm } from '../systems/longhorn/steps/disks.js';
+import { STORAGE_STEPS } from '../systems/steps.js';
 import { endMemberships } from '../vm/memberships.js';
 import { announceNextId } from '../vm/otherId.js';
 import { saveNotes } from '../vm/notes.js';
@@ -44,14 +44,14 @@ export async function checkBeforeDelete(step: Step): Promise<void> {
   let isOnlyControlPlane = false;
   let isShutDown = false;
   if (vm && node) await assertDrained(step, node);
-  if (!vm) await noteDisksOfGoneVm(step, node);
+  if (!vm) for (const system of STORAGE_STEPS) await system.whenVmIsGone?.(step, node);
   if (!vm) await recordManualMetadata(step);
   if (vm) {
     // First, because it may take minutes, in which the node can get a volume.
     if (stepKeepsDisk(step)) await waitUntilDispensable(step, true);
     const storage = await trustedStorage(step);
     await Promise.all([assertEvacuated(step, storage), refuseLastCopies(step, storage), checkKeys(step)]);
-    await noteDeletedDisks(step, node);
+    for (const system of STORAGE_STEPS) await system.beforeDelete?.(step, node);
     if (await refuseImpossibleVm(step)) return checkBeforeDelete(step);
     await refuseWeakCeph(step);
     if (await endMemberships(step)) return checkBeforeDelete(step);

@@ -1,17 +1,13 @@
-import type { Linstor } from '../systems/linstor/client/client.js';
+import { STORAGE_STEPS } from '../systems/steps.js';
 import { TalosError } from '../clients/talos.js';
 import type { EtcdMember } from '../clients/talosOutput.js';
 import { holds } from '../clients/kubernetesObjects.js';
 import { findingsWithout, hostsOf, readEtcd } from '../cluster/etcdView.js';
-import { lastCopies } from '../systems/linstor/rules.js';
 import type { PollResult } from '../runtime/time/waiting.js';
 import { expectWithin, type Step } from '../step/step.js';
 import { readNode } from '../node/cordon.js';
 import { tryReadEtcd, removeDeadMember } from '../etcd/etcd.js';
-import { callController } from '../systems/linstor/steps/guard.js';
-import { forgetSatellite } from '../systems/linstor/steps/forgetSatellite.js';
 import { forgetKubernetesNode } from './removeNode.js';
-import { named } from '../runtime/words.js';
 import { refusalsAbout, refuseBlockers } from '../runtime/findings/refusal.js';
 import { aboutNode } from '../runtime/findings/subject.js';
 
@@ -34,7 +30,8 @@ export async function forgetRemembered(step: Step, remembered: RecordOfGoneMachi
     case 'Kubernetes node':
       return forgetDeadNode(step);
     case 'LINSTOR node':
-      return forgetSatellite(step, refuseLastCopies);
+      for (const { orphan } of STORAGE_STEPS) if (orphan?.what === remembered.what) await orphan.forget(step);
+      return;
     case 'etcd member':
       return forgetDeadMember(step, remembered.id);
   }
@@ -48,18 +45,6 @@ async function forgetDeadNode(step: Step): Promise<void> {
       message: `The machine of ${step.node.name} still runs: its kubelet reports it Ready.`,
     });
   await forgetKubernetesNode(step);
-}
-
-/** `linstor node lost` removes a node with all its replicas, even last copies, and does not warn. */
-async function refuseLastCopies(step: Step, linstor: Linstor): Promise<void> {
-  const [nodes, resources] = await callController(step, () => Promise.all([linstor.nodes(), linstor.resources()]));
-  const last = lastCopies(nodes, resources, step.node.name);
-  if (last.length === 0) return;
-  throw refusal('last-copy', {
-    ...aboutNode(step.node.name),
-    message: `The LINSTOR node ${step.node.name} has the only UpToDate copy of ${named(last)}.`,
-    remedy: 'bring its machine back, or restore these volumes from a backup before you remove the node',
-  });
 }
 
 async function forgetDeadMember(step: Step, id: string): Promise<void> {

@@ -3,8 +3,7 @@ import { nodePath, readNode } from '../node/cordon.js';
 import { waitUntilHealthyWithout, removeDeadMember } from '../etcd/etcd.js';
 import { memberOf, readEtcd } from '../cluster/etcdView.js';
 import { refuseOtherMachine, plannedVm } from '../vm/plannedVm.js';
-import { forgetSatellite, refuseReplicas } from '../systems/linstor/steps/forgetSatellite.js';
-import { guardedLinstor } from '../systems/linstor/steps/guard.js';
+import { STORAGE_STEPS } from '../systems/steps.js';
 import { restoreSettings } from '../storageSteps/storageSettings.js';
 import { leaveHaRules, reportBackupJobs } from '../vm/memberships.js';
 import { fenced, acquireLease } from '../lease/rolloutLease.js';
@@ -15,7 +14,7 @@ import { aboutVm } from '../runtime/findings/subject.js';
 
 const refusal = refusalsAbout('node');
 
-/** Removes a node whose VM is gone from etcd, LINSTOR and Kubernetes, then releases the lease. */
+/** Removes a node whose VM is gone from etcd, the storage systems and Kubernetes, then releases the lease. */
 export async function forgetNode(step: Step): Promise<void> {
   await acquireLease(step);
   if (await plannedVm(step))
@@ -31,7 +30,7 @@ export async function forgetNode(step: Step): Promise<void> {
 }
 
 async function forgetVm(step: Step): Promise<void> {
-  await forgetSatellite(step);
+  for (const system of STORAGE_STEPS) await system.forgetNode?.(step);
   await forgetKubernetesNode(step);
   await leaveHaRules(step);
   await reportBackupJobs(step);
@@ -39,15 +38,14 @@ async function forgetVm(step: Step): Promise<void> {
 
 /** The satellite of a machine that still runs is a pod, which stops only when its Kubernetes node is deleted. */
 async function forgetRunningMachine(step: Step): Promise<void> {
-  const linstor = guardedLinstor(step);
-  if (linstor) await refuseReplicas(step, linstor);
+  for (const system of STORAGE_STEPS) await system.beforeForgettingMachine?.(step);
   await forgetKubernetesNode(step);
   step.report(
     `the machine and its disks are unchanged, so it would join the cluster again when it boots. ` +
       `Switch it off, or erase its system disk: ${resetCommand(step.node)}`,
     'left to do',
   );
-  await forgetSatellite(step);
+  for (const system of STORAGE_STEPS) await system.forgetNode?.(step);
 }
 
 async function forgetMember(step: Step): Promise<void> {

@@ -3,7 +3,7 @@ import type { Session } from '../clients/session.js';
 import { afterChange } from '../checks/workloads.js';
 import { CHECKS, type HealthReport, ownFaults, healthText, passedText, checkContextOf } from '../checks/runner.js';
 import { awaitLastingHealth } from '../checks/watch.js';
-import { rejoinLinstor, undoEvacuation } from '../systems/linstor/steps/join.js';
+import { evacuation, STORAGE_STEPS } from '../systems/steps.js';
 import { cordonedByUs } from '../cluster/nodes.js';
 import { absentNodes, excusedNodes } from '../node/brokenNodes.js';
 import { blame } from '../node/ownFault.js';
@@ -12,7 +12,6 @@ import { drainNode } from '../drain/drain.js';
 import { hasLeftEtcd, leaveEtcd, rejoinEtcd } from '../etcd/etcd.js';
 import { restartStaleKubelets } from '../etcd/staleWatchers.js';
 import { declaredByUs, removeOutOfServiceTaint } from '../drain/outOfService.js';
-import { evacuateNode } from '../systems/linstor/steps/evacuate.js';
 import { Downloads } from '../node/downloads.js';
 import { joinReady } from './waitUntilReady.js';
 import { fileSnapshot, isSavedAndDeleted, restoreSavedEtcd } from '../etcd/onlyControlPlane.js';
@@ -24,7 +23,6 @@ import { waitUntilComplete } from '../storageSteps/keptStorage.js';
 import { readStepCustody, restoreDataDisk, saveDataDisk, waitForData } from '../storageSteps/dataDisks.js';
 import { ownChecksAfter } from '../checks/own/steps.js';
 import { plannedVm, plannedVmOrFreeId } from '../vm/plannedVm.js';
-import { renewDisks, reportRememberedDisks } from '../systems/longhorn/steps/disks.js';
 import { afterBoot } from '../checks/earlyProbes.js';
 import { probeAfterChange } from '../checks/outsideNames.js';
 import { checkBeforeDrain } from './checkBeforeDrain.js';
@@ -105,7 +103,7 @@ const ACTIONS: Record<LifecycleStep, StepActions> = {
     },
   },
   [STEP.NodeDrain]: { leave: drainNode, join: uncordonAndRegister, undo: undoDrain },
-  [STEP.LinstorEvacuation]: { leave: evacuateNode, join: rejoinLinstor, undo: undoEvacuation },
+  [STEP.LinstorEvacuation]: evacuation,
   [STEP.EtcdMembership]: {
     leave: checkThenLeaveEtcd,
     join: rejoinEtcd,
@@ -377,11 +375,11 @@ async function isPendingRestore(step: Step): Promise<boolean> {
 async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Promise<JoinResult> {
   if (!pendingRestore) {
     step.report('the node was not out of service, so there is no lease to release');
-    await reportRememberedDisks(step);
+    for (const system of STORAGE_STEPS) await system.afterFirstJoin?.(step);
     return { checks: 'not due' };
   }
   await restoreAbandonedSteps(step);
-  await renewDisks(step);
+  for (const system of STORAGE_STEPS) await system.afterReturn?.(step);
   const copied = await waitUntilComplete(step);
   await restoreSettings(step);
   const { settings, ctx } = step;
@@ -437,7 +435,7 @@ async function unhealthy(step: Step, health: HealthReport): Promise<never> {
  */
 async function restoreAbandonedSteps(step: Step): Promise<void> {
   const { progress } = await requireLease(step);
-  if (progress.evacuated) await rejoinLinstor(step, true);
+  if (progress.evacuated) await evacuation.join(step, true);
   if (await hasLeftEtcd(step)) {
     // The machine will reboot. The node was uncordoned before, so pods may run on it again.
     await drainNode(step);
@@ -448,7 +446,7 @@ async function restoreAbandonedSteps(step: Step): Promise<void> {
 
 async function uncordonAndRegister(step: Step, pendingRestore: boolean): Promise<JoinResult> {
   // After a killed evacuation, the engine skips its join. A pod could not attach a volume on a node that is still closed.
-  if (pendingRestore) await undoEvacuation(step);
+  if (pendingRestore) await evacuation.undo(step);
   const result = await uncordonIfOurs(step, pendingRestore);
   if (!pendingRestore) return result;
   await restoreMemberships(step);

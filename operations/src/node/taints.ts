@@ -2,7 +2,7 @@ import { KubernetesError, type Kubernetes } from '../clients/kubernetes.js';
 import type { Node } from '../clients/kubernetesObjects.js';
 import type { LifecycleInputs } from '../runtime/contract/contract.js';
 import { nodePath } from './cordon.js';
-import { refuseRemoval } from '../systems/linstor/satelliteRemoval.js';
+import { refuseHarmfulTaint } from '../storage/guard.js';
 import { retry } from '../runtime/time/retry.js';
 
 export interface Taint {
@@ -26,7 +26,7 @@ const WRITE_TRIES = 10;
  * outlives a replacement.
  */
 export async function setTaints(kubernetes: Kubernetes, name: string, wanted: Taint[]): Promise<void> {
-  for (const taint of wanted) await refuseRemoval(kubernetes, name, taint);
+  for (const taint of wanted) await refuseHarmfulTaint(kubernetes, name, taint);
   await retryOnConflict(async () => {
     const node = await kubernetes.get<Node>(nodePath(name));
     const patch = node && patchOf(node, wanted);

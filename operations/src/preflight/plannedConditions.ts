@@ -1,8 +1,7 @@
 import type { CauseKind } from '../runtime/findings/causeKinds.js';
 import type { Finding } from '../runtime/findings/finding.js';
 import { aboutNode, concerns } from '../runtime/findings/subject.js';
-import { valueOf } from '../runtime/read.js';
-import { findNamed } from '../systems/linstor/rules.js';
+import { nodesIn } from '../storage/apis.js';
 import type { ClusterFacts } from './clusterFacts.js';
 import { clusterConditions } from './preconditions.js';
 import { isRunning } from './rescues.js';
@@ -31,17 +30,17 @@ export function plannedConditions({ snapshot, facts, rollout }: ClusterFacts, un
   const down = changes.filter((change) => unfinished.includes(change.name) && !isRunning(change, snapshot));
   return found
     .filter((one) => !unfinished.some((node) => isImplied(one, node)))
-    .filter((one) => !one.offlineSatellites?.every((satellite) => findNamed(down, satellite)));
+    .filter(
+      (one) => !one.offlineSatellites?.every((satellite) => down.some(({ name }) => name === satellite.toLowerCase())),
+    );
 }
 
 const CAN_RUN_AGAIN: CauseKind[] = ['vm stopped', 'vm paused', 'vm hibernates'];
 
 /** The gates give no advice about a stopped VM that the run replaces. But LINSTOR moves its replicas only while it runs. */
 export function withWayToSatellite(findings: Finding[], { snapshot, facts: { causes } }: ClusterFacts): Finding[] {
-  const offline = valueOf(snapshot.linstor)?.nodes.filter(({ connection_status: status }) => status === 'OFFLINE');
-  const stopped = causes.find(
-    ({ cause, node = '' }) => CAN_RUN_AGAIN.includes(cause.kind) && findNamed(offline ?? [], node),
-  );
+  const offline = nodesIn(snapshot.storageApis, 'offlineNodes');
+  const stopped = causes.find(({ cause, node = '' }) => CAN_RUN_AGAIN.includes(cause.kind) && offline.includes(node));
   if (!stopped) return findings;
   const { message, next: way } = stopped;
   const next = { ...way, text: `${message} ${way.text}` };

@@ -1,7 +1,7 @@
 import { apiServerProblems } from '../cluster/apiServers.js';
 import type { Finding } from '../runtime/findings/finding.js';
 import type { EtcdView } from '../cluster/etcdView.js';
-import { readView, type LinstorView } from '../systems/linstor/placement.js';
+import { readGuardedApis } from '../storage/apis.js';
 import type { HealthReport } from '../checks/runner.js';
 import { readLeaseRecord, type RolloutLease } from '../lease/leaseRecord.js';
 import {
@@ -22,7 +22,7 @@ import type { Settings } from '../runtime/contract/contract.js';
 import type { Diagnosed } from '../diagnosis/cause.js';
 import type { Lists } from '../diagnosis/facts.js';
 import { tryRead, type Read, valueOf } from '../runtime/read.js';
-import type { StorageSource } from '../storage/backend.js';
+import type { StorageApiReport } from '../storage/definition.js';
 import type { TalosVolume } from '../clients/talosOutput.js';
 import { keptPlaces, unconfirmedPlaces, type KeptPlaces } from '../storage/dataDisk.js';
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
@@ -69,8 +69,8 @@ export interface ClusterSnapshot {
   /** API servers that are not ready. Absent: not known. */
   apiServers?: Finding[];
   proxmox: Read<ProxmoxSite>;
-  /** Absent: the cluster has no LINSTOR, or its guard is disabled. */
-  linstor?: Read<LinstorView>;
+  /** Only of the systems whose guard is on. */
+  storageApis?: StorageApiReport[];
   /** By node. Absent if Kubernetes does not answer. */
   disks?: Record<string, NodeDisks>;
   /** The volumes that each node could not open again. Only for machines that answer. */
@@ -94,9 +94,9 @@ export interface NoCluster {
 }
 
 /** What the diagnosis need not read again. */
-export function listsOf({ kubernetes, etcd, proxmox, apiServers, linstor }: ClusterSnapshot): Lists {
+export function listsOf({ kubernetes, etcd, proxmox, apiServers, storageApis }: ClusterSnapshot): Lists {
   const nodes = 'value' in kubernetes ? { value: kubernetes.value.nodes } : kubernetes;
-  return { kubernetes: nodes, lease: valueOf(kubernetes)?.lease, etcd, proxmox, apiServers, linstor };
+  return { kubernetes: nodes, lease: valueOf(kubernetes)?.lease, etcd, proxmox, apiServers, storageApis };
 }
 
 type SnapshotSettings = Pick<
@@ -111,11 +111,11 @@ export async function takeClusterSnapshot(
   now: number,
 ): Promise<ClusterSnapshot> {
   const { session } = view;
-  const [kubernetes, etcd, proxmox, storage] = await Promise.all([
+  const [kubernetes, etcd, proxmox, storageApis] = await Promise.all([
     tryRead(() => readKubernetesState(view, settings)),
     tryRead(() => view.etcd()),
     tryRead(() => view.site()),
-    guardedLinstor(view, settings),
+    readGuardedApis(view, settings),
   ]);
   const disks = 'value' in kubernetes && (await readDataDisks(session.talos, kubernetes.value, settings));
   const apiServers = 'value' in etcd ? await apiServerProblems(session.apiServers, etcd.value).catch(() => []) : [];
@@ -125,7 +125,7 @@ export async function takeClusterSnapshot(
     etcd,
     apiServers,
     proxmox,
-    ...(storage && { linstor: storage }),
+    storageApis,
     ...(disks && { disks }),
   };
 }
@@ -171,19 +171,9 @@ export async function withBootProblems(snapshot: ClusterSnapshot, talos: BootRea
   return { ...snapshot, atBoot };
 }
 
-/** Undefined if the cluster has no LINSTOR, or its guard is disabled. */
-async function guardedLinstor(view: ClusterView, settings: SnapshotSettings): Promise<Read<LinstorView> | undefined> {
-  const { linstor } = view.session;
-  return linstor && settings.linstorGuardEnabled ? tryRead(() => view.once(readView, linstor)) : undefined;
-}
-
 /** @throws if the Kubernetes API does not answer. */
 export async function readKubernetesState(view: ClusterView, settings: SnapshotSettings): Promise<KubernetesState> {
   const { kubernetes } = view.session;
-  const linstor: StorageSource['linstor'] = async () => {
-    const found = await guardedLinstor(view, settings);
-    return !found && settings.linstorGuardEnabled ? 'unconfigured' : (valueOf(found) ?? 'ignored');
-  };
   const [cluster, namespaces, classes, csiNodes, budgets, removedKinds, lease] = await Promise.all([
     view.objects(),
     view.list<KubeObject>('/api/v1/namespaces'),
@@ -213,7 +203,7 @@ export async function readKubernetesState(view: ClusterView, settings: SnapshotS
     upgraders,
     cilium: cilium?.data,
     slices: await slicesFor(kubernetes, lease?.earlier ?? []),
-    storage: await readStorage({ view, linstor }),
+    storage: await readStorage({ view, apiUse: { by: 'plan', settings } }),
     namespaces,
     classes,
     csiNodes,

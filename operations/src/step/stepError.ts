@@ -4,7 +4,7 @@ import { TalosError } from '../clients/talos.js';
 import { LeaseLost, messageOf } from '../runtime/errors.js';
 import { type StepError, Refusal, refusalsAbout } from '../runtime/findings/refusal.js';
 import { aboutNode } from '../runtime/findings/subject.js';
-import { LinstorError } from '../systems/linstor/client/client.js';
+import { LinstorError } from '../systems/linstor/client/index.js';
 import type { Step } from './step.js';
 import { type NextAction, proxOps, runningCommand } from '../runtime/findings/remedy.js';
 import { fromData, type StepErrorData } from '../runtime/findings/throughEngine.js';

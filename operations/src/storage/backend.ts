@@ -7,7 +7,7 @@ import type { BlockerCode } from '../runtime/findings/findingCodes.js';
 import { person } from '../runtime/findings/ways.js';
 import { sentence } from '../runtime/words.js';
 import type { RemainingWork } from '../runtime/time/waiting.js';
-import type { LinstorView } from '../systems/linstor/placement.js';
+import type { Step } from '../step/step.js';
 import type { ClusterObjects, Identity } from '../workloads/objects.js';
 import type { WithAction } from '../runtime/contract/nodeChange.js';
 
@@ -239,7 +239,6 @@ export interface StorageSystem {
 
 /** Reads and writes the settings of one storage system. */
 export interface SettingStore {
-  name: string;
   /** The system may set a value back when one of its pods starts. */
   restoresItself?: true;
   /** The present value; null if there is none, undefined if its object does not exist. */
@@ -247,25 +246,34 @@ export interface SettingStore {
   writeSetting: (session: StorageSession, setting: Setting, value: string | null) => Promise<void>;
 }
 
-type StorageSession = Pick<Session, 'kubernetes' | 'linstor'>;
+export type StorageSession = Pick<Session, 'kubernetes' | 'linstor'>;
 
-/** Where backends read from. */
+/** Who reads. That decides how a system's own API is asked, like LINSTOR's controller. Kubernetes is always asked. */
+export type ApiUse =
+  /** It is not asked, so such a system is left out. */
+  | { by: 'no one' }
+  /** It is asked once, even if its guard is off. Without an answer, the read fails. */
+  | { by: 'diagnosis' }
+  /** It is asked once. Without an answer, the system is left out, because the plan reports that. */
+  | { by: 'plan'; settings: GuardSettings }
+  /** The step waits for an answer. `patience` is in seconds; by default, the system's setting. */
+  | { by: 'step'; step: Step; patience?: number | undefined };
+
+/** The settings that switch the guard of a system off. */
+export type GuardSettings = Pick<Settings, 'linstorGuardEnabled'>;
+
+/** Where a system is read from. */
 export interface StorageSource {
   view: ClusterView;
-  /**
-   * Asks LINSTOR's controller: a step waits for its answer, and a plan reports that there is none. `ignored`: so it is
-   * reported, or the guard is off. `unconfigured`: the stack file has no such section.
-   */
-  linstor: () => Promise<LinstorView | 'ignored' | 'unconfigured'>;
+  apiUse: ApiUse;
 }
 
 /**
- * Reads what only one kind of storage needs. To support another one, add a file here and name it in `guard.ts`,
- * and add its row to `parts.ts`.
+ * Reads what only one kind of storage needs, and changes nothing.
  * @param idle see `readIdlePods`. @returns undefined if it is not in use.
  * @throws when the API does not answer: unknown counts as unsafe.
  */
-export type StorageBackend = (
+export type StorageReader = (
   source: StorageSource,
   cluster: ClusterObjects,
   idle: readonly Pod[],

@@ -1,16 +1,14 @@
-import type { LastCopy, Setting, SettingStore, StorageBackend, StorageSource, StorageSystem } from './backend.js';
+import type { LastCopy, Setting, SettingStore, StorageReader, StorageSource, StorageSystem } from './backend.js';
 import type { ClusterObjects } from '../workloads/objects.js';
 import { hostPaths } from './local/hostPaths.js';
-import { linstor, linstorSettings } from '../systems/linstor/linstor.js';
+import { STORAGE_SYSTEMS } from '../systems/storage.js';
 import { localVolumes } from './local/localVolumes.js';
-import { longhorn } from '../systems/longhorn/longhorn.js';
-import { longhornSettings } from '../systems/longhorn/settings.js';
-import { mayastor } from './mayastor.js';
-import { rookCeph } from '../systems/rook/rookCeph.js';
 import { unknownDrivers } from './unknownDrivers.js';
 import { readIdlePods } from './local/writers.js';
+import type { V1Taint } from '@kubernetes/client-node';
+import type { Kubernetes } from '../clients/kubernetes.js';
 
-const BACKENDS: readonly StorageBackend[] = [linstor, longhorn, rookCeph, mayastor, localVolumes, unknownDrivers];
+const READERS: readonly StorageReader[] = [...STORAGE_SYSTEMS.map(({ read }) => read), localVolumes, unknownDrivers];
 
 /** All storage in the cluster as it is now, to check any number of nodes. */
 export interface StorageSnapshot {
@@ -24,7 +22,7 @@ export interface StorageSnapshot {
 export async function readStorage(source: StorageSource): Promise<StorageSnapshot> {
   const cluster = await source.view.objects();
   const idle = await readIdlePods(source.view, cluster);
-  const read = await Promise.all(BACKENDS.map((backend) => Promise.resolve(backend(source, cluster, idle))));
+  const read = await Promise.all(READERS.map((reader) => Promise.resolve(reader(source, cluster, idle))));
   const found = read.filter((system) => system !== undefined);
   const systems = [...found, hostPaths(found, cluster, idle)];
   return {
@@ -37,11 +35,16 @@ export async function readStorage(source: StorageSource): Promise<StorageSnapsho
 
 /** Reads and writes a setting. @throws Error for a lease that a newer release has written. */
 export function storeOf({ system }: Setting): SettingStore {
-  const found = [linstorSettings, longhornSettings].find(({ name }) => name === system);
+  const found = STORAGE_SYSTEMS.find(({ name }) => name === system)?.settings;
   if (found) return found;
   throw new Error(
     `This release of prox-ops cannot restore the settings of ${system} that a newer one has changed. Update prox-ops.`,
   );
+}
+
+/** Call before a node gets a taint. @throws if a storage system would then give up the node's copies. */
+export async function refuseHarmfulTaint(kubernetes: Kubernetes, node: string, taint: V1Taint): Promise<void> {
+  for (const { refuseTaint } of STORAGE_SYSTEMS) await refuseTaint?.(kubernetes, node, taint);
 }
 
 /** The subject of a sentence about the copy. */

@@ -1,65 +1,8 @@
-import type { Budget, Pod } from '../clients/kubernetesObjects.js';
+import type { Budget, Pod, Volume, VolumeClaim } from '../clients/kubernetesObjects.js';
+import { STORAGE_SYSTEMS } from '../systems/storage.js';
+import type { PodLabels } from './definition.js';
 
-/** A pod matches if it has any of these labels. */
-type PodLabels = Readonly<Record<string, RegExp>>;
-
-/** The objects by which a storage system is recognized in Kubernetes. */
-interface StorageParts {
-  /** As in its `StorageSystem`. */
-  name: string;
-  /** The CSI drivers whose volumes its backend checks. */
-  drivers: RegExp;
-  /** Its own pods. */
-  pods: PodLabels;
-  /** Its directories, unless it is configured otherwise. What its own pods keep there is not an application's data. */
-  directories: RegExp;
-  /** Pods that it binds to their node, and recreates when the node is back. */
-  daemons?: PodLabels;
-  /** Pods whose budget it changes after the cordon, if the data allows that. See `StorageSystem.drainHold`. */
-  guardedPods?: PodLabels;
-  /** The names of the budgets that it deletes once none of its volumes is attached. */
-  budgetsWhileAttached?: readonly string[];
-  /** The names under which it writes labels and annotations of nodes. */
-  fieldManagers?: RegExp;
-}
-
-const PARTS: readonly StorageParts[] = [
-  {
-    name: 'LINSTOR',
-    drivers: /^linstor\.csi\.linbit\.com$/,
-    pods: { 'app.kubernetes.io/component': /^linstor-/ },
-    directories: /^\/var\/(lib\/(drbd|linstor(\.d|-pools)?)|log\/linstor-[a-z]+|etc\/lvm)(\/|$)/,
-  },
-  {
-    name: 'Longhorn',
-    drivers: /^driver\.longhorn\.io$/,
-    pods: {
-      app: /^longhorn-(manager|csi-plugin|driver-deployer|ui)$/,
-      'longhorn.io/component': /./,
-      'longhorn.io/managed-by': /./,
-      'recurring-job.longhorn.io': /./,
-    },
-    directories: /^\/var\/(lib\/longhorn|config\/nginx)(\/|$)/,
-    daemons: { 'longhorn.io/component': /^instance-manager$/ },
-    guardedPods: { 'longhorn.io/component': /^instance-manager$/ },
-    budgetsWhileAttached: ['csi-attacher', 'csi-provisioner'],
-    fieldManagers: /^longhorn/i,
-  },
-  {
-    name: 'Rook-Ceph',
-    drivers: /\.csi\.ceph\.com$/,
-    pods: { app: /^rook-(ceph-|discover$)|^csi-(rbd|cephfs)|\.csi\.ceph\.com-(ctrl|node)plugin/ },
-    directories: /^\/var\/lib\/(rook|ceph|cephcsi)(\/|$)/,
-    daemons: { app: /^rook-ceph-(mon|osd|crashcollector|exporter)/ },
-    guardedPods: { app: /^rook-ceph-osd$/ },
-  },
-  {
-    name: 'Mayastor',
-    drivers: /^io\.openebs\.csi-mayastor$/,
-    pods: { app: /^io-engine$/ },
-    directories: /^\/var\/local\/([^/]+\/)?(io-engine|mayastor)(\/|$)/,
-  },
-];
+const PARTS = STORAGE_SYSTEMS.map(({ name, parts }) => ({ name, ...parts }));
 
 /** Whether the pod and the directory belong to the same storage system. @param configured further directories, by system. */
 export function isStorageDirectory(
@@ -80,6 +23,19 @@ export function isStorageDaemon(pod: Pod): boolean {
 
 export function isGuardedByStorage(pod: Pod): boolean {
   return PARTS.some(({ guardedPods }) => hasAny(pod, guardedPods));
+}
+
+export function isStorageServer(pod: Pod): boolean {
+  return PARTS.some(({ servers }) => hasAny(pod, servers?.pods));
+}
+
+/** The pods of storage systems that a volume needs, by kind. */
+export function storageServersOf(volume: NonNullable<Volume['spec']>, pods: readonly Pod[]): Pod[][] {
+  return PARTS.flatMap(({ servers }) => servers?.of(volume, pods) ?? []);
+}
+
+export function isClaimOfStorage(claim: VolumeClaim): boolean {
+  return PARTS.some(({ ownsClaim }) => ownsClaim?.(claim));
 }
 
 /** The CSI drivers whose attached volumes keep this budget alive; undefined for any other budget. */

@@ -1,5 +1,5 @@
 import type { Volume } from '../clients/kubernetesObjects.js';
-import { BACK_UP, toSave, type StorageBackend } from './backend.js';
+import { BACK_UP, toSave, type StorageReader } from './backend.js';
 import { admittedNodes, volumeHasData, identityOf, machineOf } from '../workloads/objects.js';
 import { isKnownDriver } from './parts.js';
 
@@ -7,7 +7,7 @@ import { isKnownDriver } from './parts.js';
  * Volumes of a CSI driver that prox-ops does not know. They may belong to a distributed storage system, with the last
  * good copy on any node. `rollout.safeDrivers` accepts a driver.
  */
-export const unknownDrivers: StorageBackend = (_, cluster) => {
+export const unknownDrivers: StorageReader = (_, cluster) => {
   const volumes = cluster.volumes.flatMap((volume) => {
     const driver = volume.spec?.csi?.driver;
     if (driver === undefined || isKnownDriver(driver) || !volumeHasData(volume)) return [];

@@ -1,6 +1,5 @@
 import { sumBy } from 'es-toolkit/math/sumBy';
 import { sum } from 'es-toolkit/math/sum';
-import { gib } from '../systems/linstor/placement.js';
 import { listed } from '../runtime/errors.js';
 import type { PollResult } from '../runtime/time/waiting.js';
 import type { Departure, StorageObstacle, Rebuild, StorageSystem } from '../storage/backend.js';
@@ -19,6 +18,7 @@ import { askedMachineOfStep, unlessDown } from '../node/unlessDown.js';
 import { readStepFate, stepKeepsDisk } from './stepFate.js';
 import { isKeptFate } from '../dataDisk/fate.js';
 import { effectsOf, isDrained } from '../runtime/contract/nodeChange.js';
+import { gib } from '../runtime/sizes.js';
 
 const refusal = refusalsAbout('storage');
 

@@ -1,12 +1,11 @@
 import type { Step } from '../step/step.js';
 import { refuseBlockers } from '../runtime/findings/refusal.js';
 import { readStorage, type StorageSnapshot } from '../storage/guard.js';
-import { viewFor } from '../systems/linstor/steps/guard.js';
 import { ClusterView } from '../cluster/view.js';
 
 /** All storage, for a step. @param patience seconds for a system's own API to answer; by default, its setting. */
 export function storageIn(step: Step, view: ClusterView, patience?: number): Promise<StorageSnapshot> {
-  return readStorage({ view, linstor: () => viewFor(step, patience) });
+  return readStorage({ view, apiUse: { by: 'step', step, patience } });
 }
 
 /** The same, read afresh. */

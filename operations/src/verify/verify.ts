@@ -1,9 +1,8 @@
 import { dnsCheck } from '../checks/dns.js';
-import { fluxCheck } from '../systems/flux/check.js';
+import { fluxCheck } from '../systems/flux/index.js';
 import { gpuCheck } from '../checks/gpu.js';
-import { longhornCheck } from '../systems/longhorn/check.js';
 import { podsCheck } from '../checks/pods.js';
-import { storageCheck } from '../checks/storage.js';
+import { ofStorageSystems, storageCheck } from '../checks/storage.js';
 import type { Check, CheckRound } from '../cluster/check.js';
 import { etcdCheck } from '../cluster/etcdCheck.js';
 import { kubernetesNodesCheck } from '../cluster/nodes.js';
@@ -17,7 +16,7 @@ import { ingressCheck } from './ingress.js';
 import { clocksCheck, type MachineReader, linksCheck, multusCheck } from './machines.js';
 import { manifestsCheck } from './manifests.js';
 import { membersCheck } from './members.js';
-import { claimsCheck, replicasCheck, volsyncCheck, volumeSnapshotsCheck } from './volumes.js';
+import { claimsCheck, volsyncCheck, volumeSnapshotsCheck } from './volumes.js';
 
 /** The checks that compare the nodes with the stack file. The driver has that comparison. */
 export type ComparedChecks = Record<'versions' | 'images' | 'vlans', Check>;
@@ -39,8 +38,8 @@ export function clusterChecks(expected: ExpectedCluster, talos: MachineReader, c
     multusCheck(expected, talos),
     userVolumesCheck,
     storageCheck,
-    longhornCheck,
-    replicasCheck,
+    ...ofStorageSystems('always'),
+    ...ofStorageSystems('onlyInVerify'),
     claimsCheck,
     volsyncCheck,
     volumeSnapshotsCheck,

@@ -1,36 +1,7 @@
 import { namespacedName, type KubeObject } from '../clients/kubernetesObjects.js';
-import { readView, wantedPlaces, type LinstorView } from '../systems/linstor/placement.js';
-import { diskfulOf, replicaHasData } from '../systems/linstor/rules.js';
 import { skipped, verdict, type Check, symptom } from '../cluster/check.js';
-import type { Finding } from '../runtime/findings/finding.js';
 import { listed } from '../runtime/errors.js';
 import { counted, ended } from '../runtime/words.js';
-
-export const replicasCheck: Check = {
-  id: 'replicas',
-  describe: 'every LINSTOR volume has as many UpToDate replicas as its resource group requires',
-  how: 'LINSTOR: /v1/view/resources, compared with place_count in /v1/resource-groups',
-  run: async (ctx) => {
-    const { linstor } = ctx.session;
-    if (!linstor) return skipped('no LINSTOR in this cluster');
-    const view = await ctx.view.once(readView, linstor);
-    if (view.definitions.length === 0) return skipped('LINSTOR has no volumes');
-    const problems = view.definitions.flatMap(({ name }) => replicaProblems(view, name));
-    return verdict(problems, 'the place count of each group', counted(view.definitions.length, 'volume'));
-  },
-};
-
-/** If the required number of replicas is not known, that is a problem, too. */
-function replicaProblems(view: LinstorView, name: string): Finding[] {
-  const good = diskfulOf(view.resources, name).filter(replicaHasData).length;
-  const wanted = wantedPlaces(view, name);
-  if (wanted === undefined) {
-    const message = `The volume ${name} may lack replicas, because its resource group has no place count.`;
-    return [symptom(`${name}: the place count of its resource group is not known`, message)];
-  }
-  const message = `The volume ${name} has ${good} of ${counted(wanted, 'replica')} UpToDate.`;
-  return good < wanted ? [symptom(`${name}: ${good} of ${wanted} replicas UpToDate`, message)] : [];
-}
 
 export const claimsCheck: Check = {
   id: 'claims',

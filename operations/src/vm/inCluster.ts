@@ -6,8 +6,7 @@ import type { DoomedVm } from '../deletion/doomed.js';
 import { readLeaseRecord } from '../lease/leaseRecord.js';
 import { messageOf } from '../runtime/errors.js';
 import { entryOf, STEP } from '../runtime/contract/table.js';
-import { counted } from '../runtime/words.js';
-import { diskfulOn } from '../systems/linstor/rules.js';
+import type * as StorageApis from '../storage/apis.js';
 
 /** The cluster that a VM may be a node of. */
 export interface AskedCluster {
@@ -41,7 +40,8 @@ async function ask(cluster: AskedCluster, vm: DoomedVm, isConfigured: boolean): 
   const { node, uuid, isHalfMade } = vm;
   if (!node) return undefined;
   const { name, role } = node;
-  const { kubernetes, linstor, talos } = await cluster.connect();
+  const session = await cluster.connect();
+  const { kubernetes, talos } = session;
   // While a run replaces the node, these records are those of its previous VM.
   const lease = isHalfMade && (await readLeaseRecord(kubernetes, cluster.leaseNamespace));
   if (lease?.inProgress.some((one) => one.node === name && AROUND_THE_VM.includes(one.step))) return undefined;
@@ -58,10 +58,14 @@ async function ask(cluster: AskedCluster, vm: DoomedVm, isConfigured: boolean): 
   const members =
     role === 'controlplane' ? await firstAnswer(cluster.controlPlanes, (one) => talos.etcdMembers(one)) : [];
   if (members.some(({ hostname }) => hostname === name)) return { is: 'member', because: 'it is a member of etcd' };
-  const replicas = diskfulOn((await linstor?.resources()) ?? [], name);
-  return replicas.length > 0
-    ? { is: 'data', because: `LINSTOR has ${counted(replicas.length, 'replica')} on it` }
-    : undefined;
+  const replicas = await storageApis().describeReplicasOn(session, name);
+  return replicas === undefined ? undefined : { is: 'data', because: `${replicas} on it` };
+}
+
+/** It loads all storage systems, which most commands that could delete a VM never need. */
+function storageApis(): typeof StorageApis {
+  // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded late, on purpose
+  return require('../storage/apis.js') as typeof StorageApis;
 }
 
 /** Whether the cluster has volumes, or pods of a user. */

@@ -7,6 +7,7 @@ import { situation, type SituationFinding } from '../../../driver/cli/situation/
 import { manualChange } from '../../../driver/plan/drift/manualChange';
 import type { StackStatus } from '../../../driver/plan/stackStatus';
 import { statusWith } from './sampleStatus';
+import { linstorReport } from '@prox-ops/operations/systems/linstor/api';
 
 describe('what status says below its table', () => {
   const OUTDATED = {
@@ -77,13 +78,21 @@ describe('what status says below its table', () => {
   it('agrees with versions on whether roll is the next step', () => {
     const advice = (status: Partial<StackStatus>, found?: SituationFinding) =>
       nodeLines(statusWith({ ...OUTDATED, ...status }), found).at(-1) ?? '';
-    const causes = causesOf({ kubernetes: { value: [] }, nodes: [], linstor: { trouble: 'no pod is ready' } });
+    const causes = causesOf({
+      kubernetes: { value: [] },
+      nodes: [],
+      storageApis: [linstorReport({ trouble: 'no pod is ready' })],
+    });
     assert.equal(advice({}), 'To update them: npx prox-ops roll');
     for (const refused of [advice({ causes }), advice({}, DRAINED)]) assert.match(refused, /: npx prox-ops status$/);
   });
 
   it('names the cure of a cause that stops every rollout, instead of roll', () => {
-    const causes = causesOf({ kubernetes: { value: [] }, nodes: [], linstor: { trouble: 'no pod is ready' } });
+    const causes = causesOf({
+      kubernetes: { value: [] },
+      nodes: [],
+      storageApis: [linstorReport({ trouble: 'no pod is ready' })],
+    });
     const text = lines({ ...OUTDATED, causes }).join('\n');
     assert.match(
       text,

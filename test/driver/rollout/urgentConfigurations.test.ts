@@ -3,6 +3,7 @@ import type { RolloutLease } from '@prox-ops/operations/lease/leaseRecord';
 import type { ResourceChange } from '../../../driver/engine/pulumi/changes';
 import { CONFIGURATION_TYPE } from '../../../driver/engine/state/state';
 import { urgentConfigurations } from '../../../driver/rollout/cluster/urgentConfigurations';
+import { linstorReport } from '@prox-ops/operations/systems/linstor/api';
 
 const change = (node: string, type = CONFIGURATION_TYPE): ResourceChange => ({
   urn: '',
@@ -24,7 +25,15 @@ function urgent(
   const { ready, satellite = 'ONLINE', lease } = state;
   const snapshot = {
     kubernetes: { value: { nodes: [node('w1'), node('w2', ready), node('w3')], lease: lease as RolloutLease } },
-    linstor: { value: { nodes: [{ name: 'W3', connection_status: satellite }] } },
+    storageApis: [
+      linstorReport({
+        value: {
+          nodes: [{ name: 'W3', type: 'SATELLITE', connection_status: satellite }],
+          resources: [],
+          snapshots: [],
+        },
+      }),
+    ],
   };
   const log = { progress: () => undefined };
   return urgentConfigurations(plan, { snapshot } as never, { stack: {}, log } as never, {

@@ -3,7 +3,6 @@ import { join } from '../../../operations/src/lifecycle/steps';
 import { leave } from '../../../operations/src/migrations/storedProviders';
 import { type LifecycleStep, type NodeTarget } from '../../../operations/src/runtime/contract/contract';
 import type { Finding } from '../../../operations/src/runtime/findings/finding';
-import { readView } from '../../../operations/src/systems/linstor/placement';
 import { expectStepError } from '../support/expectStepError';
 import type { Run, World } from '../support/world';
 import { storageOf } from '../support/view';
@@ -50,8 +49,10 @@ export class NodeSteps {
   async textOf(code: string): Promise<string> {
     const { kubernetes, linstor, withoutLinstor } = this.world;
     const { node, settings } = this.world.inputs('w1');
-    const view = withoutLinstor ? 'unconfigured' : await readView(linstor);
-    const { systems } = await storageOf({ kubernetes, linstor: () => Promise.resolve(view) });
+    const { systems } = await storageOf(
+      { kubernetes, ...(!withoutLinstor && { linstor }) },
+      { by: 'plan', settings: { linstorGuardEnabled: true } },
+    );
     const all: Partial<Finding & { temporary: true | undefined }>[] = systems.flatMap((system) => [
       ...(system.doubts?.(node, settings) ?? []),
       ...(system.faults?.({ node: 'w1', excused: [], kept: false, begun: false }) ?? []),

@@ -31,7 +31,7 @@ export class StorageWorld extends World {
   }
 
   async lastCopies(node: string, away: string[] = []): Promise<LastCopy[]> {
-    return (await storageOf({ kubernetes: this.kubernetes, linstor: async () => 'ignored' })).lastCopies(node, away);
+    return (await storageOf({ kubernetes: this.kubernetes })).lastCopies(node, away);
   }
 
   /** The names of the last copies. */

@@ -1,9 +1,9 @@
 import { sumBy } from 'es-toolkit/math/sumBy';
 import { isHostOnline, isStorageFull, type ProxmoxSite, type SiteGuest } from '../../clients/proxmox/inventory.js';
 import { hasSucceeded, type Reader, readTaskRows } from '../../clients/proxmox/reads.js';
-import { gib } from '../../systems/linstor/placement.js';
 import { guestOf, type Member } from '../facts.js';
 import type { Ask, RawSign } from './sign.js';
+import { gib } from '../../runtime/sizes.js';
 
 /* What Proxmox reports about the VM of a node, and about its host. */
 

@@ -1,4 +1,4 @@
-import { fluxCheck } from '../../systems/flux/check.js';
+import { fluxCheck } from '../../systems/flux/index.js';
 import { podsBeforeCheck } from '../../checks/pods.js';
 import type { Kubernetes } from '../../clients/kubernetes.js';
 import type { Node } from '../../clients/kubernetesObjects.js';

@@ -7,6 +7,7 @@ import type { ClusterSnapshot } from '../snapshot.js';
 import { valueOf } from '../../runtime/read.js';
 import { listed } from '../../runtime/errors.js';
 import { planKeepsDisk } from '../rules/storage/plannedFate.js';
+import { reportOf, unansweredApis } from '../../storage/apis.js';
 
 /** Why a node must be replaced alone because of its data. */
 export function storageAlone(
@@ -14,13 +15,15 @@ export function storageAlone(
   snapshot: ClusterSnapshot,
   request: PreflightRequest,
 ): string | undefined {
-  const { linstor } = snapshot;
+  const { storageApis } = snapshot;
   const { name: node } = change;
   const systems = systemsOf(snapshot);
   const kept = systems.filter((system) => planKeepsDisk(change) && !system.batches && system.copies(node).length > 0);
   if (kept.length > 0) return `it has data that stays on its data disk: ${listed(kept.map(({ name }) => name))}`;
-  if (!linstor && request.linstorController) return 'the LINSTOR guard is disabled, so its replicas are not known';
-  if (linstor && 'trouble' in linstor) return `LINSTOR does not answer (${linstor.trouble})`;
+  if (request.linstorController && !reportOf('LINSTOR', storageApis))
+    return 'the LINSTOR guard is disabled, so its replicas are not known';
+  const [unanswered] = unansweredApis(storageApis);
+  if (unanswered) return `${unanswered.system} does not answer (${unanswered.trouble})`;
   return systems
     .map((system) => system.batches?.alone(node, copiesStay(system, change, snapshot), request.settings))
     .find((why) => why !== undefined);

@@ -1,6 +1,6 @@
 import { namespacedName, type VolumeClaim, type Pod, type Volume } from '../../clients/kubernetesObjects.js';
 import { hasEnded } from '../../clients/podLife.js';
-import { BACK_UP, toSave, type LastCopy, type DataLocation, type StorageBackend } from '../backend.js';
+import { BACK_UP, toSave, type LastCopy, type DataLocation, type StorageReader } from '../backend.js';
 import {
   type ClusterObjects,
   admittedNodes,
@@ -11,8 +11,7 @@ import {
   machineOf,
   usesVolume,
 } from '../../workloads/objects.js';
-import { isCheckedElsewhere, isLocal, isOnDevices } from '../parts.js';
-import { keepsCephData } from '../../systems/rook/rookCeph.js';
+import { isCheckedElsewhere, isClaimOfStorage, isLocal, isOnDevices } from '../parts.js';
 import { possibleWriters } from './writers.js';
 
 interface Located {
@@ -25,7 +24,7 @@ interface Located {
 }
 
 /** PersistentVolumes on the disk of a node: local-path, OpenEBS, TopoLVM, manual local volumes, unknown CSI drivers. */
-export const localVolumes: StorageBackend = (_, cluster, idle) => {
+export const localVolumes: StorageReader = (_, cluster, idle) => {
   const claims = new Map(cluster.claims.map((claim) => [namespacedName(claim), claim]));
   const local = cluster.volumes.filter(mayBeLocal).flatMap((volume): Located[] => {
     const claim = claims.get(claimOf(volume));
@@ -63,9 +62,9 @@ function placeOf({ spec }: Volume): DataLocation {
   return isOnDevices(spec?.csi?.driver) ? 'device' : 'unknown';
 }
 
-/** A generic ephemeral volume is temporary, like an emptyDir. Disks of Ceph are checked by the Ceph backend. */
+/** A generic ephemeral volume is temporary, like an emptyDir. A storage system checks the disks of its own daemons. */
 function diesWithItsPod(claim: VolumeClaim): boolean {
-  return keepsCephData(claim) || (claim.metadata.ownerReferences ?? []).some(({ kind }) => kind === 'Pod');
+  return isClaimOfStorage(claim) || (claim.metadata.ownerReferences ?? []).some(({ kind }) => kind === 'Pod');
 }
 
 /** An affinity only limits where pods may run. If it admits several nodes, the data is where they did run. */

@@ -21,6 +21,7 @@ import {
 type LinstorCause = FindingWith<'code' | 'message' | 'next' | 'cause'>;
 type About = Pick<LinstorCause, 'code' | 'object'>;
 
+export const CONTROLLER_NAME = "LINSTOR's controller";
 const IF_NOT = '\nIf that does not help:';
 
 /** The first row that fits the states of a resource names its cause. */
@@ -100,7 +101,7 @@ export function leftoverSatellites(view: Satellites, away: readonly string[]): L
 export function silentController(trouble: string): LinstorCause {
   const what = `LINSTOR's controller does not answer, so no node can be changed safely: ${trouble}`;
   const advice = `Look at its pod, and at the Service in front of it.${IF_NOT} ${runbook.SILENT_LINSTOR}`;
-  const cause = describe('linstor silent', { code: 'unreachable', object: "LINSTOR's controller" }, what, advice);
+  const cause = describe('linstor silent', { code: 'unreachable', object: CONTROLLER_NAME }, what, advice);
   return { ...cause, topic: 'reachability' };
 }
 

@@ -5,13 +5,14 @@ import { findingsAbout, type Finding, type FindingOrList, type WayOut } from '..
 import { listed } from '../../runtime/errors.js';
 import type { Evacuation, NextAbsence } from '../../storage/backend.js';
 import { removeFlags, replicaCauses, satelliteCauses, storageCause } from './causes.js';
-import { freeBytes, gib, placementTogether, type LinstorView } from './placement.js';
+import { freeBytes, placementTogether, type LinstorView } from './placement.js';
 import { diskfulOf, findNamed, hasFlag, isLeftover, lastCopies, LEAVING, replicasToMove, sizeOf } from './rules.js';
 import { snapshotFindings, withoutSnapshotsOn } from './snapshotFindings.js';
 import { lastSnapshots, snapshotName } from './snapshots.js';
 import { named } from '../../runtime/words.js';
 import { command, person } from '../../runtime/findings/ways.js';
 import { howToRestoreDisk } from '../../runtime/findings/destructive.js';
+import { gib } from '../../runtime/sizes.js';
 
 const { blocker, warning } = findingsAbout('storage');
 

@@ -1,5 +1,5 @@
-import type { LinstorPool, LinstorResource } from './client/types.js';
-import { nodesWithPoolFor, wantedPlaces, type LinstorView } from './placement.js';
+import type { LinstorResource } from './client/types.js';
+import { nodesWithPoolFor, placeOfPool, placeOfReplica, wantedPlaces, type LinstorView } from './placement.js';
 import {
   pendingConnections,
   diskfulOf,
@@ -34,11 +34,10 @@ import type {
   NextAbsence,
   Notice,
   StorageObstacle,
-  DataLocation,
   Rebuild,
   Setting,
   SettingStore,
-  StorageBackend,
+  StorageReader,
   StorageSystem,
   VolumeCopies,
 } from '../../storage/backend.js';
@@ -62,6 +61,7 @@ import { isUnusable, QUORUM } from './protection.js';
 import { removalBy } from './satelliteRemoval.js';
 import { isUnreachable, OUT_OF_SERVICE } from '../../cluster/unreachableNodes.js';
 import { effectsOf } from '../../runtime/contract/nodeChange.js';
+import { askController } from './controller.js';
 
 /** Name of the storage system. */
 export const LINSTOR = 'LINSTOR';
@@ -75,12 +75,10 @@ export const NO_BALANCING: Setting = {
 };
 /** After an hour, LINSTOR gives up an offline node and copies its data elsewhere. */
 const EVICT = 'DrbdOptions/AutoEvictAllowEviction';
-/** These pools keep their volumes in a directory, StorPoolName. */
-const IN_FILES = /^FILE/;
 
 /** DRBD replicas. Those that would be deleted with a VM are moved first (`evacuate.ts`). */
-export const linstor: StorageBackend = async (source, cluster) => {
-  const view = await source.linstor();
+export const readLinstor: StorageReader = async (source, cluster) => {
+  const view = await askController(source);
   if (view === 'ignored') return undefined;
   const { kubernetes } = source.view.session;
   const evidence = await source.view.once(readEvidence, kubernetes, cluster.volumes);
@@ -97,7 +95,6 @@ export const linstor: StorageBackend = async (source, cluster) => {
 };
 
 export const linstorSettings: SettingStore = {
-  name: LINSTOR,
   readSetting: async ({ linstor }, { object, key }) => {
     if (!linstor) return undefined;
     if (object === CONTROLLER) return (await linstor.controllerProperties())[key] ?? null;
@@ -330,21 +327,6 @@ export class LinstorSystem implements StorageSystem {
     const uid = volume?.metadata.uid ?? this.view.definitions.find((one) => sameName(one.name, resource))?.uuid;
     return { name, uid, usedBy: usersOf(name, this.cluster) };
   }
-}
-
-/** Where its data is on its node. */
-export function placeOfReplica({ node_name: node, volumes = [] }: LinstorResource, pools: LinstorPool[]): DataLocation {
-  const places = volumes.map(({ storage_pool_name: name }) =>
-    placeOfPool(pools.find((pool) => sameName(pool.node_name, node) && sameName(pool.storage_pool_name, name))),
-  );
-  return places.find((place) => place !== 'device') ?? 'device';
-}
-
-function placeOfPool(pool: LinstorPool | undefined): DataLocation {
-  if (!pool) return 'unknown';
-  if (!IN_FILES.test(pool.provider_kind)) return 'device';
-  const path = pool.props?.['StorDriver/StorPoolName'];
-  return path === undefined ? 'unknown' : { path };
 }
 
 /** The satellite is ONLINE some seconds before it reports the state of its replicas. */

@@ -13,7 +13,8 @@ import {
   sizeOf,
   type Satellites,
 } from './rules.js';
-import { GIB } from '../../runtime/sizes.js';
+import { gib } from '../../runtime/sizes.js';
+import type { DataLocation } from '../../storage/backend.js';
 
 /** Everything that decides where replicas can be placed. */
 export interface LinstorView extends Satellites {
@@ -164,6 +165,20 @@ export function groupOf({ groups, definitions }: Groups, resource: string): Lins
   return group === undefined ? undefined : findNamed(groups, group);
 }
 
-export function gib(bytes: number): string {
-  return `${(bytes / GIB).toFixed(1)} GiB`;
+/** These pools keep their volumes in a directory, StorPoolName. */
+const IN_FILES = /^FILE/;
+
+/** Where its data is on its node. */
+export function placeOfReplica({ node_name: node, volumes = [] }: LinstorResource, pools: LinstorPool[]): DataLocation {
+  const places = volumes.map(({ storage_pool_name: name }) =>
+    placeOfPool(pools.find((pool) => sameName(pool.node_name, node) && sameName(pool.storage_pool_name, name))),
+  );
+  return places.find((place) => place !== 'device') ?? 'device';
+}
+
+export function placeOfPool(pool: LinstorPool | undefined): DataLocation {
+  if (!pool) return 'unknown';
+  if (!IN_FILES.test(pool.provider_kind)) return 'device';
+  const path = pool.props?.['StorDriver/StorPoolName'];
+  return path === undefined ? 'unknown' : { path };
 }

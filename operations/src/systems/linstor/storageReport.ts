@@ -3,9 +3,8 @@ import type { Volume } from '../../clients/kubernetesObjects.js';
 import type { Linstor } from './client/client.js';
 import type { LinstorResource } from './client/types.js';
 import { isOnDataDisk } from '../../storage/dataDisk.js';
-import { placeOfReplica } from './linstor.js';
 import { LINSTOR_DRIVER } from './evidence.js';
-import { readView, wantedPlaces, type LinstorView } from './placement.js';
+import { placeOfReplica, readView, wantedPlaces, type LinstorView } from './placement.js';
 import { diskfulOf, findNamed, replicaHasData, nodeFaults, sameName, runningSyncs } from './rules.js';
 
 /** Nodes whose VMs were recreated: replicas that were placed on their system disks before have lost their data. */

@@ -13,7 +13,7 @@ import {
   type StorageObstacle,
   type Rebuild,
   type Setting,
-  type StorageBackend,
+  type StorageReader,
   type StorageSystem,
   type VolumeCopies,
 } from '../../storage/backend.js';
@@ -50,7 +50,7 @@ import { effectsOf } from '../../runtime/contract/nodeChange.js';
 const OR_DELETE = 'or, only if you do not need its data, stop its workload and delete its claim and its volume';
 
 /** Longhorn's replicas. A failed one is reused when its node returns, and only receives what has changed. */
-export const longhorn: StorageBackend = async ({ view }, cluster) => {
+export const readLonghorn: StorageReader = async ({ view }, cluster) => {
   const [replicas, nodes, volumes, engines, settings, attachments] = await Promise.all([
     view.list<Replica>(`${LONGHORN_API}/replicas`),
     view.list<LonghornNode>(`${LONGHORN_API}/nodes`),

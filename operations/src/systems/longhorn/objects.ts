@@ -119,13 +119,6 @@ export interface DiskStatus {
   conditions?: Condition[] | null;
 }
 
-/** Longhorn's disks that are deleted with the VM of their node. */
-export interface DeletedDisks {
-  /** The machine that had them: Talos creates this id on the system disk. */
-  machineId: string;
-  uuids: string[];
-}
-
 export function isReplaced({ conditions }: DiskStatus): boolean {
   return (conditions ?? []).some(({ reason }) => reason === DISK_REPLACED);
 }

@@ -17,7 +17,6 @@ const STALE_MINUTES = 2_880;
 const CHART_VALUES = 'longhorn-default-setting';
 
 export const longhornSettings: SettingStore = {
-  name: NAME,
   restoresItself: true,
   readSetting: async ({ kubernetes }, setting) => {
     const found = await kubernetes.get<SettingObject & LonghornVolume>(pathOf(setting));

@@ -19,6 +19,7 @@ import type { Finding } from '../../runtime/findings/finding.js';
 import { proxOps } from '../../runtime/findings/remedy.js';
 import { person } from '../../runtime/findings/ways.js';
 import { ended, sentence } from '../../runtime/words.js';
+import type { HealthPart } from '../../storage/definition.js';
 
 export const cephCheck: Check = {
   id: 'ceph',
@@ -30,8 +31,13 @@ export const cephCheck: Check = {
   },
 };
 
+export async function cephPart(round: CheckRound): Promise<HealthPart | undefined> {
+  const problems = await cephProblems(round);
+  return problems && { name: 'Ceph', problems };
+}
+
 /** @returns undefined without Ceph. */
-export async function cephProblems({ session, settings, view }: CheckRound): Promise<Finding[] | undefined> {
+async function cephProblems({ session, settings, view }: CheckRound): Promise<Finding[] | undefined> {
   const clusters = await session.kubernetes.list<ObjectWithConditions>('/apis/ceph.rook.io/v1/cephclusters');
   if (!clusters || clusters.length === 0) return undefined;
   const [pods, nodes] = await Promise.all([view.pods(), view.nodes()]);

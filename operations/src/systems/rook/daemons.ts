@@ -12,7 +12,7 @@ import { containersOf } from '../../workloads/podState.js';
 
 export const OSD = 'rook-ceph-osd';
 export const MONITOR = 'rook-ceph-mon';
-export const METADATA_SERVER = 'rook-ceph-mds';
+const METADATA_SERVER = 'rook-ceph-mds';
 
 export type CephCluster = ObjectWithConditions & {
   spec?: { external?: { enable?: boolean }; dataDirHostPath?: string; mon?: { volumeClaimTemplate?: object } };

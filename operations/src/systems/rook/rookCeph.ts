@@ -8,7 +8,7 @@ import {
   type Quorum,
   type StorageObstacle,
   type Rebuild,
-  type StorageBackend,
+  type StorageReader,
   type VolumeCopies,
 } from '../../storage/backend.js';
 import {
@@ -52,6 +52,8 @@ import { sentence } from '../../runtime/words.js';
 import { proxOps } from '../../runtime/findings/remedy.js';
 import { person } from '../../runtime/findings/ways.js';
 
+export const NAME = 'Rook-Ceph';
+
 /**
  * Ceph restores the data of a lost OSD from other hosts. Data is lost only when a pool has one copy or may keep all
  * copies on one host, when the other copies are incomplete, or when the node runs the only monitor. An OSD whose disk
@@ -59,7 +61,7 @@ import { person } from '../../runtime/findings/ways.js';
  * `StorageSystem` in backend.ts explains each member of the result.
  * @param idle a stand-in pod for each workload that has none now.
  */
-export const rookCeph: StorageBackend = async ({ view }, cluster, idle) => {
+export const readRook: StorageReader = async ({ view }, cluster, idle) => {
   const [clusters, budgets, ...owners] = await Promise.all([
     view.list<CephCluster>('/apis/ceph.rook.io/v1/cephclusters'),
     view.list<Budget>('/apis/policy/v1/poddisruptionbudgets'),
@@ -78,7 +80,7 @@ export const rookCeph: StorageBackend = async ({ view }, cluster, idle) => {
   const clustersOn = (node: string, away?: readonly string[]): CephOnNode[] =>
     own.map((ceph) => cephOn(node, ceph, cluster, away));
   return {
-    name: 'Rook-Ceph',
+    name: NAME,
     copies: (node) =>
       clustersOn(node).flatMap(({ osds }) =>
         osds.here.map((osd) => ({ volume: `OSD ${idOf(osd)}`, bytes: 0, place: 'device' })),

@@ -11,6 +11,7 @@ import { diskful } from '../../support/linstor';
 import { POOL } from '../../support/linstorCluster';
 import type { LinstorSnapshot } from '../../../../operations/src/systems/linstor/client/types';
 import { NO_DETAILS } from '../../support/preflight';
+import { linstorReport } from '../../../../operations/src/systems/linstor/api';
 
 const RELEASE = { talos: 'v1.13.0', kubernetes: 'v1.36.3' };
 const KIB_PER_GIB = 1024 * 1024;
@@ -100,7 +101,7 @@ class Cluster {
       kubernetes: { value: { ...kubernetes, ...state } },
       etcd: { trouble: 'not asked' },
       proxmox: { trouble: 'not asked' },
-      linstor: { value: view },
+      storageApis: [linstorReport({ value: view })],
       disks: {},
       ...more,
     };
@@ -208,13 +209,13 @@ describe('workers that can be replaced at the same time', () => {
   it('have no volumes that LINSTOR does not move, and LINSTOR must answer', () => {
     cluster.resources.push({ ...diskful('local', 'w1', 1, 'UpToDate'), volumes: [] });
     assert.match(cluster.why(), /volumes that LINSTOR does not move: local/);
-    const silent = { linstor: { trouble: 'connection refused' } };
+    const silent = { storageApis: [linstorReport({ trouble: 'connection refused' })] };
     assert.match(new Cluster(2).why(new Cluster(2).snapshot(silent)), /LINSTOR does not answer \(connection refused\)/);
   });
 
   it('do not exist if the LINSTOR guard is disabled, because the replicas are not known', () => {
     const snapshot = cluster.snapshot();
-    delete snapshot.linstor;
+    snapshot.storageApis = [];
     assert.match(cluster.why(snapshot), /the LINSTOR guard is disabled/);
   });
 

@@ -43,7 +43,7 @@ describe('the drain of a node with Longhorn', () => {
   const cordon = (name: string) =>
     world.kubernetes.put(`/api/v1/nodes/${name}`, { ...world.node(name), spec: { unschedulable: true } });
   const longhorn = async () => {
-    const { systems } = await storageOf({ kubernetes: world.kubernetes, linstor: async () => 'ignored' });
+    const { systems } = await storageOf({ kubernetes: world.kubernetes });
     return systems.find(({ name }) => name === 'Longhorn')!;
   };
   const refusals = async (how = IN_PLACE) =>

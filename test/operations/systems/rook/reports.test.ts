@@ -34,7 +34,7 @@ describe('what Rook-Ceph reports', () => {
   const plan = () => home.plan(['w1'], KEEPS_DISK);
 
   async function rook() {
-    const { systems } = await storageOf({ kubernetes: home.world.kubernetes, linstor: async () => 'ignored' });
+    const { systems } = await storageOf({ kubernetes: home.world.kubernetes });
     return systems.find(({ name }) => name === 'Rook-Ceph')!;
   }
 

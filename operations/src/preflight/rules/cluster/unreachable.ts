@@ -9,17 +9,21 @@ import type { ClusterSnapshot } from '../../snapshot.js';
 const { blocker } = findingsAbout('reachability');
 
 /** One finding for each system of the cluster that the rules could not read. */
-export function unreachableFindings({ kubernetes, etcd, linstor }: ClusterSnapshot, causes: Diagnosed[]): Finding[] {
+export function unreachableFindings(
+  { kubernetes, etcd, storageApis = [] }: ClusterSnapshot,
+  causes: Diagnosed[],
+): Finding[] {
   const unanswered = (object: string, fact: Read<unknown> | undefined): UnreachableSystem[] =>
     fact && 'trouble' in fact ? [{ object, trouble: fact.trouble, isRefused: fact.status === 401 }] : [];
   const [api, members] = [unanswered('the Kubernetes API', kubernetes), unanswered('etcd', etcd)];
-  const controller = unanswered("LINSTOR's controller", linstor);
+  const controllers = storageApis.flatMap(({ api, state }) => unanswered(api, state));
   const outage = causes.find(({ cause }) => cause.stopsApi);
-  const silent = causes.find(({ cause }) => cause.kind === 'linstor silent');
+  const causeOf = ({ object }: UnreachableSystem): Diagnosed | undefined =>
+    causes.find((one) => one.code === 'unreachable' && one.object === object);
   // If the Kubernetes API is down, the other systems of the cluster are most likely down for the same reason.
   return api.length > 0
-    ? withoutAnswer([...api, ...members, ...controller], outage)
-    : [...withoutAnswer(members, outage), ...withoutAnswer(controller, silent)];
+    ? withoutAnswer([...api, ...members, ...controllers], outage)
+    : [...withoutAnswer(members, outage), ...controllers.flatMap((one) => withoutAnswer([one], causeOf(one)))];
 }
 
 interface UnreachableSystem {

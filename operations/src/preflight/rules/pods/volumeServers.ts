@@ -1,5 +1,5 @@
 import type { V1PersistentVolumeSpec } from '@kubernetes/client-node';
-import { daemonsServing } from '../../../systems/rook/daemons.js';
+import { storageServersOf } from '../../../storage/parts.js';
 import { namespacedName, type Pod, type Volume } from '../../../clients/kubernetesObjects.js';
 import { hasEnded, isServing } from '../../../clients/podLife.js';
 import { findingsAbout, type Finding, type FindingOrList } from '../../../runtime/findings/finding.js';
@@ -37,7 +37,7 @@ export function servedMounts(cluster: Cluster): ServedMount[] {
   return pods.flatMap((client) =>
     [
       ...serverAddresses(client, cluster).map(listening),
-      ...boundVolumes(client, cluster).flatMap((volume) => daemonsServing(volume, pods)),
+      ...boundVolumes(client, cluster).flatMap((volume) => storageServersOf(volume, pods)),
     ]
       .map((servers) => ({ client, servers: servers.filter((pod) => pod !== client) }))
       .filter(({ servers }) => servers.length > 0),

@@ -8,11 +8,10 @@ import {
 } from '../../../clients/proxmox/inventory.js';
 import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
 import { person } from '../../../runtime/findings/ways.js';
-import { gib } from '../../../systems/linstor/placement.js';
 import { isUnbuilt, effectsOf } from '../../../runtime/contract/nodeChange.js';
 import { newDisks } from './newVms.js';
 import { type NodeChange, type PreparedTemplate, wantedDisksOf } from '../../request.js';
-import { GIB } from '../../../runtime/sizes.js';
+import { GIB, gib } from '../../../runtime/sizes.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
 

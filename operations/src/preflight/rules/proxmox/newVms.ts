@@ -4,10 +4,9 @@ import { diskHolderName } from '../../../clients/diskSlots.js';
 import { type Finding, findingsAbout } from '../../../runtime/findings/finding.js';
 import { named } from '../../../runtime/words.js';
 import { person } from '../../../runtime/findings/ways.js';
-import { gib } from '../../../systems/linstor/placement.js';
 import { isUnbuilt } from '../../../runtime/contract/nodeChange.js';
 import { type NodeChange, wantedVmOf, wantedDisksOf, type WantedVm } from '../../request.js';
-import { GIB, MIB } from '../../../runtime/sizes.js';
+import { GIB, MIB, gib } from '../../../runtime/sizes.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
 

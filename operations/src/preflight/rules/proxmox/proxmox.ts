@@ -8,7 +8,6 @@ import {
   isHostOnline,
   strangerAt,
 } from '../../../clients/proxmox/inventory.js';
-import { gib } from '../../../systems/linstor/placement.js';
 import { LOST_STATE } from '../../../runtime/findings/runbooks.js';
 import { effectsOf, nextVmIdOf } from '../../../runtime/contract/nodeChange.js';
 import { refusedId } from './creatable.js';
@@ -29,7 +28,7 @@ import { diskSpaceFindings } from './diskSpace.js';
 import { newVmFindings } from './newVms.js';
 import { hostCause } from '../../../diagnosis/causes.js';
 import { looksLikeOurs, looksLikeOurTemplate } from '../../../deletion/identity.js';
-import { GIB, MIB } from '../../../runtime/sizes.js';
+import { GIB, MIB, gib } from '../../../runtime/sizes.js';
 
 const { blocker, warning } = findingsAbout('proxmox');
 

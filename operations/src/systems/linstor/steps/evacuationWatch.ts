@@ -1,7 +1,7 @@
 import { sumBy } from 'es-toolkit/math/sumBy';
 import { answerText, LinstorUnreachable, type Linstor } from '../client/client.js';
 import type { LinstorEntry, LinstorResource } from '../client/types.js';
-import { gib, wantedPlaces } from '../placement.js';
+import { wantedPlaces } from '../placement.js';
 import {
   DELETING,
   faults,
@@ -25,6 +25,7 @@ import { fenced } from '../../../lease/rolloutLease.js';
 import { counted } from '../../../runtime/words.js';
 import { placeOnOtherHosts } from './otherHosts.js';
 import { keepSnapshotsInPlace } from './snapshots.js';
+import { gib } from '../../../runtime/sizes.js';
 
 /** How often the request is repeated when nothing moves. */
 const ASK_AGAIN = 2;

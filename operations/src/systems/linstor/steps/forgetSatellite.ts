@@ -5,8 +5,8 @@ import { ended, named } from '../../../runtime/words.js';
 import { refusalsAbout } from '../../../runtime/findings/refusal.js';
 import { aboutNode } from '../../../runtime/findings/subject.js';
 import { expectWithin, type Step } from '../../../step/step.js';
-import { diskfulOn } from '../rules.js';
-import { callController, guardedLinstor, LINSTOR_POLL } from './guard.js';
+import { diskfulOn, lastCopies } from '../rules.js';
+import { callController, guardedLinstor, LINSTOR_POLL } from '../controller.js';
 
 const refusal = refusalsAbout('storage');
 
@@ -42,6 +42,18 @@ export async function refuseReplicas(step: Step, linstor: Linstor): Promise<void
   const message = `The LINSTOR node ${step.node.name} still has a replica of ${named(held.map(({ name }) => name))}.`;
   const fix = `check that other nodes have enough replicas, then run: linstor node lost ${step.node.name}`;
   throw refusal('linstor-still-in-use', { ...aboutNode(step.node.name), message, remedy: { fix, next: 'retry' } });
+}
+
+/** The same for an orphan, whose replicas may be lost if other nodes have their data. */
+export async function refuseLastCopies(step: Step, linstor: Linstor): Promise<void> {
+  const [nodes, resources] = await callController(step, () => Promise.all([linstor.nodes(), linstor.resources()]));
+  const last = lastCopies(nodes, resources, step.node.name);
+  if (last.length === 0) return;
+  throw refusal('last-copy', {
+    ...aboutNode(step.node.name),
+    message: `The LINSTOR node ${step.node.name} has the only UpToDate copy of ${named(last)}.`,
+    remedy: 'bring its machine back, or restore these volumes from a backup before you remove the node',
+  });
 }
 
 async function waitUntilSatelliteOffline(step: Step, linstor: Linstor): Promise<void> {

@@ -1,63 +1,14 @@
-import { type Linstor, LinstorUnreachable } from '../client/client.js';
+import { LinstorUnreachable } from '../client/client.js';
 import type { LinstorEntry, LinstorNode } from '../client/types.js';
 import { hasFlag } from '../rules.js';
-import { DEFAULT_SETTINGS } from '../../../runtime/contract/settings.js';
-import { messageOf, onError } from '../../../runtime/errors.js';
-import { refusalsAbout, type Refusal } from '../../../runtime/findings/refusal.js';
+import { messageOf } from '../../../runtime/errors.js';
+import { refusalsAbout } from '../../../runtime/findings/refusal.js';
 import { aboutNode } from '../../../runtime/findings/subject.js';
 import type { PollResult } from '../../../runtime/time/waiting.js';
-import { expectWithin, waitFor, type TimedWait, type Step } from '../../../step/step.js';
-import type { StorageSource } from '../../../storage/backend.js';
-import { readView } from '../placement.js';
+import { expectWithin, type TimedWait, type Step } from '../../../step/step.js';
+import { LINSTOR_POLL, reachTimeout, unreachable } from '../controller.js';
 
 const refusal = refusalsAbout('storage');
-
-/** LINSTOR has no events for sync progress or satellite connections, so it is polled. Milliseconds. */
-export const LINSTOR_POLL = 1_000;
-
-/** The LINSTOR controller. Undefined when the cluster has none, or, with a line of progress, when the guard is off. */
-export function guardedLinstor(step: Step): Linstor | undefined {
-  const { linstor } = step.session;
-  if (linstor && !step.settings.linstorGuardEnabled)
-    step.report('the LINSTOR guard is switched off (linstor.guardEnabled): skipped');
-  return step.settings.linstorGuardEnabled ? linstor : undefined;
-}
-
-/** See `StorageSource`. @throws Refusal when the controller does not answer for `seconds`. */
-export async function viewFor(step: Step, seconds = reachTimeout(step)): ReturnType<StorageSource['linstor']> {
-  const linstor = guardedLinstor(step);
-  if (linstor) return await callController(step, () => readView(linstor), seconds);
-  return step.settings.linstorGuardEnabled ? 'unconfigured' : 'ignored';
-}
-
-/** Seconds to wait for a controller that does not answer. After that the node counts as unsafe to delete. */
-function reachTimeout(step: Step): number {
-  return step.settings.linstorReachTimeout ?? DEFAULT_SETTINGS.linstorReachTimeout;
-}
-
-/**
- * Calls the controller and retries while it does not answer: the drain may have just moved its pod.
- * @throws Refusal when it does not answer for `seconds`.
- */
-export function callController<T>(step: Step, ask: () => Promise<T>, seconds = reachTimeout(step)): Promise<T> {
-  const look = async (): Promise<PollResult<T>> => ({ done: await ask() });
-  const silent = onError([LinstorUnreachable], (error) => ({ waiting: messageOf(error) }));
-  return waitFor<T>(step, {
-    timeout: seconds,
-    every: LINSTOR_POLL,
-    look: () => look().catch(silent),
-    onTimeout: ({ waiting }) => {
-      throw unreachable(waiting, seconds);
-    },
-  });
-}
-
-function unreachable(found: string, seconds: number): Refusal {
-  return refusal('unreachable', {
-    object: 'the LINSTOR controller',
-    message: `No node is safe to delete, because the LINSTOR controller has not answered for ${seconds} s (${found}).`,
-  });
-}
 
 /** Polls LINSTOR. It may not answer for a short time. @throws Refusal after the timeout. */
 export function waitForLinstor<T>(step: Step, { look, ...deadline }: TimedWait<T>): Promise<T> {

@@ -4,7 +4,8 @@ import { faults, hasFlag, isLeftover, leftToSync, nodeFaults, unsettled } from '
 import { listed, messageOf } from '../../../runtime/errors.js';
 import type { PollResult } from '../../../runtime/time/waiting.js';
 import { StoppedWaiting, type Step } from '../../../step/step.js';
-import { waitForLinstor, guardedLinstor, callController, refuseEvicted } from './guard.js';
+import { guardedLinstor, callController } from '../controller.js';
+import { waitForLinstor, refuseEvicted } from './guard.js';
 import { forgetSatellite } from './forgetSatellite.js';
 import { LINSTOR } from '../linstor.js';
 import { waitForPools } from './pools.js';

@@ -7,7 +7,8 @@ import type { Step } from '../../../step/step.js';
 import { lostNodeFindings } from '../findings.js';
 import { type LinstorView, readView, wantedPlaces } from '../placement.js';
 import { diskfulOn, placeCounts } from '../rules.js';
-import { errorsOf, callController } from './guard.js';
+import { callController } from '../controller.js';
+import { errorsOf } from './guard.js';
 import { addOnOtherHost } from './otherHosts.js';
 
 const refusal = refusalsAbout('storage');

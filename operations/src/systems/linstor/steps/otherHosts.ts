@@ -11,7 +11,8 @@ import { nodesWithPoolFor, readView, wantedPlaces, type LinstorView } from '../p
 import { diskfulOf, diskfulOn, hasFlag, isDrbd, isUpToDate, LEAVING, leftToSync } from '../rules.js';
 import { readNodeHosts } from '../../../vm/nodeHosts.js';
 import { holdSettings } from '../../../storageSteps/storageSettings.js';
-import { errorsOf, callController, waitForEvacuation } from './guard.js';
+import { callController } from '../controller.js';
+import { errorsOf, waitForEvacuation } from './guard.js';
 
 /*
  * LINSTOR does not know which nodes share a host, and an evacuation takes only one list of targets for all of its volumes. So

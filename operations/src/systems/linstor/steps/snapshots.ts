@@ -25,7 +25,8 @@ import {
   type SnapshotCopy,
 } from '../snapshots.js';
 import { holdSettings } from '../../../storageSteps/storageSettings.js';
-import { errorsOf, callController, waitForEvacuation } from './guard.js';
+import { callController } from '../controller.js';
+import { errorsOf, waitForEvacuation } from './guard.js';
 import { refusalsAbout, refuseBlockers } from '../../../runtime/findings/refusal.js';
 import { snapshotFindings } from '../snapshotFindings.js';
 

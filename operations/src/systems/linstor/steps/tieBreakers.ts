@@ -6,7 +6,8 @@ import type { Step } from '../../../step/step.js';
 import { readView } from '../placement.js';
 import { placesForTieBreaker, TIE_BREAKERS } from '../protection.js';
 import { sameName } from '../rules.js';
-import { errorsOf, callController } from './guard.js';
+import { callController } from '../controller.js';
+import { errorsOf } from './guard.js';
 
 const NUDGE = 'Aux/prox-ops.io/nudge';
 

@@ -6,7 +6,7 @@ import { EventLog } from '../../../../../lab/world/events';
 import { Faults } from '../../../../../lab/world/faults';
 import { createAuthority, issue, type Authority } from '../../../../../lab/world/certificates';
 import { LinstorClient } from '../../../../../operations/src/systems/linstor/client/client';
-import { linstorTransport } from '../../../../../operations/src/clients/session';
+import { linstorTransport } from '../../../../../operations/src/systems/linstor/client';
 import { type Kubernetes } from '../../../../../operations/src/clients/kubernetes';
 import { testAddress, testNetwork } from '../../../../support/network';
 

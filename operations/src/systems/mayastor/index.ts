@@ -1,13 +1,15 @@
-import { toSave, type StorageBackend } from './backend.js';
-import { selectedAmong } from '../scheduler/selectors.js';
-import { volumeHasData, identityOf, machineOf, podsOfNode } from '../workloads/objects.js';
+import { toSave, type StorageReader } from '../../storage/backend.js';
+import { selectedAmong } from '../../scheduler/selectors.js';
+import { volumeHasData, identityOf, machineOf, podsOfNode } from '../../workloads/objects.js';
+import type { StorageDefinition } from '../../storage/definition.js';
 
+const NAME = 'Mayastor';
 const DRIVER = 'io.openebs.csi-mayastor';
 const ENGINES = { matchLabels: { app: 'io-engine' } };
 
 /** Only Mayastor's own API knows where its replicas are. A node that runs its io-engine may have the last one of any volume. */
-export const mayastor: StorageBackend = (_, cluster) => ({
-  name: 'Mayastor',
+const read: StorageReader = (_, cluster) => ({
+  name: NAME,
   copies: () => [],
   lastCopies: (node) => {
     if (podsOfNode(node, { ...cluster, pods: selectedAmong(cluster.pods, ENGINES) }).length === 0) return [];
@@ -25,3 +27,13 @@ export const mayastor: StorageBackend = (_, cluster) => ({
       }));
   },
 });
+
+export const mayastor: StorageDefinition = {
+  name: NAME,
+  parts: {
+    drivers: /^io\.openebs\.csi-mayastor$/,
+    pods: { app: /^io-engine$/ },
+    directories: /^\/var\/local\/([^/]+\/)?(io-engine|mayastor)(\/|$)/,
+  },
+  read,
+};

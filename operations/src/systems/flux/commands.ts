@@ -1,0 +1,2 @@
+// What `backup` asks about Flux by name.
+export { exportFlux } from './export.js';

@@ -1,0 +1,2 @@
+// What `destroy` asks about Rook by name.
+export { cephLostWithVms } from './teardown.js';

@@ -92,6 +92,32 @@ describe('imports', () => {
     );
   });
 
+  it('reach an optional system only through an entry that is meant for them', () => {
+    const entries: [entry: RegExp, importers: RegExp][] = [
+      [/^flux\/index$/, /./],
+      [/^\w+\/index$/, /^operations\/src\/systems\/storage\.ts$/],
+      [/^\w+\/steps\/index$/, /^operations\/src\/systems\/steps\.ts$/],
+      [/^\w+\/client\/index$/, /^(driver\/|operations\/src\/(clients\/session|step\/stepError)\.ts$)/],
+      [/^\w+\/commands$/, /^driver\//],
+    ];
+    const inSystem = (path: string): string | undefined =>
+      /^operations\/src\/systems\/(\w+\/.+?)(\.[jt]s)?$/.exec(path)?.[1];
+    const systemOf = (path: string | undefined): string | undefined => path?.split('/')[0];
+    const crossings = [...imports]
+      .filter(([file]) => !file.startsWith('test/'))
+      .flatMap(([file, names]) =>
+        [...filesOf(file), ...names.map((name) => name.replace(/^@prox-ops\/operations\//, 'operations/src/'))]
+          .flatMap((path) => inSystem(path) ?? [])
+          .filter((target) => systemOf(target) !== systemOf(inSystem(file)))
+          .map((target) => ({ file, target })),
+      );
+    assert.ok(crossings.some(({ file }) => file.startsWith('driver/')));
+    assert.deepEqual(
+      crossings.filter(({ file, target }) => !entries.find(([entry]) => entry.test(target))?.[1].test(file)),
+      [],
+    );
+  });
+
   it("do not reach into this project's compiled code", () => {
     const isCompiled = (name: string): boolean => /^(\.|@?prox-ops).*\/(dist|build)\//.test(name);
     assert.deepEqual(

@@ -62,7 +62,7 @@ function placeOf({ spec }: Volume): DataLocation {
   return isOnDevices(spec?.csi?.driver) ? 'device' : 'unknown';
 }
 
-/** A generic ephemeral volume is temporary, like an emptyDir. A storage system checks the disks of its own daemons. */
+/** A generic ephemeral volume is temporary, like an emptyDir. A storage system checks the disks of its daemons. */
 function diesWithItsPod(claim: VolumeClaim): boolean {
   return isClaimOfStorage(claim) || (claim.metadata.ownerReferences ?? []).some(({ kind }) => kind === 'Pod');
 }

@@ -85,6 +85,6 @@ export function deletionGuardProvider(
         const { clusterName: cluster, owner } = access;
         const user = { cluster, owner, node: guarded.node.name, vmId: doomed.vmId, host: live.row.node };
         await saveDisks(asked.api, user, keys, (text, kind) => realReport({ node: user.node, text, kind }));
-      }),
+      }, env),
   });
 }

@@ -94,11 +94,11 @@ const DEFECTS = [TypeError, RangeError, ReferenceError, SyntaxError];
  * Pulumi prints `ERROR: STACK TRACE` if one of these calls fails, and then the message as the error of the resource. A
  * refusal or a stopped step is not a fault of the program, so its trace would only hide what to do next.
  */
-export async function withoutTrace<T>(act: () => T | Promise<T>): Promise<T> {
+export async function withoutTrace<T>(act: () => T | Promise<T>, env?: Environment): Promise<T> {
   try {
     return await act();
   } catch (error) {
-    prepareForEngine(error);
+    prepareForEngine(error, env);
     if (error instanceof Error && !DEFECTS.some((kind) => error instanceof kind))
       Object.assign(error, { toString: () => 'Stopped', stack: 'the error of the resource has the reason' });
     throw error;

@@ -1,3 +1,4 @@
+import type { Environment } from '../contract/runContext.js';
 import { orUndefined } from '../errors.js';
 import { runningCommand } from './remedy.js';
 import { StepError, Refusal, withRemedy, findingsOf } from './refusal.js';
@@ -22,9 +23,9 @@ interface ErrorData {
  * The engine passes on only the message of an error. For the driver, its last line has the findings as JSON. A direct
  * `pulumi up` gets only the sentences.
  */
-function messageWithData(error: Error): string {
+function messageWithData(error: Error, env?: Environment): string {
   const [message, findings] = [withRemedy(error), findingsOf(error)];
-  const { name } = error instanceof StepError ? error.command : runningCommand();
+  const { name } = error instanceof StepError ? error.command : runningCommand(env);
   if (name === undefined || findings.length === 0) return message;
   const data: ErrorData = { findings, ...(error instanceof StepError && { stopped: toData(error) }) };
   return message + DATA + JSON.stringify(data);
@@ -42,6 +43,6 @@ export function splitData(text: string): { message: string; findings: readonly F
 }
 
 /** Gives an error with findings the message that the engine should pass on. */
-export function prepareForEngine(error: unknown): void {
-  if (error instanceof Error && findingsOf(error).length > 0) error.message = messageWithData(error);
+export function prepareForEngine(error: unknown, env?: Environment): void {
+  if (error instanceof Error && findingsOf(error).length > 0) error.message = messageWithData(error, env);
 }

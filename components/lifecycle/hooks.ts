@@ -27,7 +27,7 @@ export function resourceHook(
   };
   if (!hasMocks()) return new pulumi.ResourceHook(name, withFindings, opts);
   // Every version of the SDK takes an object with this field for a hook that is registered.
-  return { name, callback, opts, __pulumiResourceHook: true } as pulumi.ResourceHook;
+  return { name, callback: withFindings, opts, __pulumiResourceHook: true } as pulumi.ResourceHook;
 }
 
 /** How a hook reports its progress. @param node absent: it is about the whole run. */

@@ -6,6 +6,7 @@ import { type Finding, findingsAbout } from '@prox-ops/operations/runtime/findin
 import { person } from '@prox-ops/operations/runtime/findings/ways';
 import { isTalosAtLeast } from '@prox-ops/operations/runtime/talosRelease';
 import { named } from '@prox-ops/operations/runtime/words';
+import { CONTROL_PLANE } from '@prox-ops/operations/talosForm/places';
 import { type PatchedMachine, patchedMachines } from '../../../config/failures/machine';
 import { listOf, valueAt } from '../../../config/reading/values';
 import type { StackConfig } from '../../../config/schema';
@@ -29,7 +30,9 @@ export function nfsClientFindings(
   const mayRunClient = (node: string): boolean =>
     config.nodes[node]?.role === 'worker' ||
     clients.some(({ spec }) => spec?.nodeName === node) ||
-    !cluster.nodes.find(({ metadata }) => metadata?.name === node)?.spec?.taints?.some(isOfControlPlane);
+    !cluster.nodes
+      .find(({ metadata }) => metadata?.name === node)
+      ?.spec?.taints?.some(({ key }) => key === CONTROL_PLANE);
   return upgraded
     .filter(({ name }) => clients.length > 0 && !withClient.has(name) && mayRunClient(name))
     .map(({ name: node, to }) =>
@@ -40,10 +43,6 @@ export function nfsClientFindings(
         next: person('Add this patch to talos.patches.cluster: { machine: { kernel: { modules: [{ name: nfs }] } } }'),
       }),
     );
-}
-
-function isOfControlPlane({ key }: { key: string }): boolean {
-  return key === 'node-role.kubernetes.io/control-plane';
 }
 
 /** Talos also loads it for its own NFS volumes, and for a kubelet whose image has the programs for NFS. */

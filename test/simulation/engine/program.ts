@@ -32,7 +32,7 @@ export const NODE_TYPE = 'prox-ops:node:TalosNode';
 const IDENTITY_TYPE = 'pulumi-nodejs:dynamic/prox-ops:NodeIdentity';
 const CONFIGURATION_TYPE = 'talos:machine/configurationApply:ConfigurationApply';
 
-export const TOKEN = 'root@pam!prox-ops=00000000-0000-4000-8000-000000000000';
+export const TOKEN = 'root@pam!prox-ops=7c1e9b52-d4a6-4f38-9e07-b5a3c8f2614d';
 
 type Inputs = Record<string, unknown>;
 

@@ -23,6 +23,8 @@ function phaseOf({ etcd }: Machines, { address, copyOf, generation }: Vm): Retur
 export function serviceState(machines: Machines, vm: Vm, service: string): string {
   const injected = machines.symptoms.get(vm.node?.name ?? '')?.services?.[service];
   if (injected !== undefined) return injected;
+  if (service === 'etcd' && vm.hasOldEtcd && vm.hasCorruptEtcd)
+    return 'Waiting: Error running Containerd(etcd), going to restart forever: task "etcd" failed: exit code 1';
   const waits = machines.outside.waits(vm);
   const phase = service === 'etcd' ? phaseOf(machines, vm) : 'member';
   if (service === 'etcd' && hasMembership(vm) && (waits || phase === 'joining'))

@@ -53,7 +53,9 @@ export function logOf(world: World, vm: Vm, source: string): string[] {
   if (source === 'cri') return [...exitLines(symptomsOf(world, vm), ago(90_000)), ...repeated(logs[source])];
   if (source === 'etcd') {
     const old = `{"level":"warn","ts":"${ago(LONG_AGO)}","caller":"rafthttp/stream.go:420","msg":"lost TCP streaming connection with remote peer"}`;
-    return [old, old, old, ...repeated(logs[source])];
+    const corrupt =
+      '{"level":"fatal","ts":"TIME","msg":"failed to read WAL, cannot be repaired","error":"walpb: crc mismatch"}';
+    return [old, old, old, ...repeated(vm.hasOldEtcd && vm.hasCorruptEtcd ? [corrupt] : logs[source])];
   }
   if (source !== 'kernel') return repeated(logs[source]);
   const booted = ago(world.clock.now() - (vm.bootedAt ?? world.clock.now() - LONG_AGO));

@@ -43,6 +43,8 @@ export interface Vm {
   data?: { id?: number; isKept: boolean };
   /** It has booted from an old copy of its system disk, so its member of etcd crashes. */
   hasOldEtcd?: boolean;
+  /** Only with `hasOldEtcd`: its etcd says in each start that its files are damaged. */
+  hasCorruptEtcd?: true;
   /** The `generation` of the VM from which its system disk was copied. */
   copyOf?: number;
   /** The arguments of the provider that its options in Proxmox follow. Only if the world `showsOptions`. */

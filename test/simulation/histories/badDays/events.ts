@@ -268,7 +268,8 @@ async function corruptEtcd(setting: Setting): Promise<void> {
   const nodes = vms.map((vm) => scene.nodeIn(vm));
   tell(`a power cut damages etcd on ${nodes.join(', ')}`);
   outages.cutPower();
-  for (const node of nodes) site.site.world.machines.of(node)!.hasOldEtcd = true;
+  for (const node of nodes)
+    Object.assign(site.site.world.machines.of(node)!, { hasOldEtcd: true, hasCorruptEtcd: true });
   await outages.restorePower();
   await attempt(['start']);
   const restore = (): Promise<void> =>

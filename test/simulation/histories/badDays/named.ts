@@ -65,6 +65,13 @@ export const NAMED_BAD_DAYS: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'local-lvm', adopted: 'Terraform' },
   ],
+  'a power cut that damages one copy of etcd': [
+    [
+      { does: 'outage', what: 'corrupt etcd', seed: 955135839 },
+      { does: 'settle', seed: 15422130 },
+    ],
+    { system: 'local-lvm', data: 'nvme', adopted: 'Terraform' },
+  ],
   'a power cut that damages two copies of etcd': [
     [
       { does: 'outage', what: 'corrupt etcd', seed: 2144859672 },

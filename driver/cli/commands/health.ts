@@ -24,6 +24,7 @@ import { readStackSigns } from '../../plan/drift/signs';
 import { causeLines } from '../../show/findings';
 import { checksJson } from '../../show/json';
 import { recordedCustody } from '@prox-ops/operations/dataDisk/custody';
+import { repairsOfUnfinished } from '../../plan/drift/compareNow';
 import { StackView } from '../../engine/view';
 import { secrets } from '../../run/secretFilter';
 import { causesOf } from '@prox-ops/operations/diagnosis/causes';
@@ -105,7 +106,7 @@ export async function readHealth(stack: ReadableStack, options: HealthOptions = 
     const isShown = ({ cause }: Diagnosed): boolean =>
       [undefined, cause.node].includes(node) || !cause.node || cause.stopsApi;
     const causes = node === undefined ? found.causes : secrets.clean(causesOf({ ...found.facts, showsLogsOf: node }));
-    return { ...found, causes: causes.filter(isShown) };
+    return { ...found, causes: [...(await repairsOfUnfinished(pass, found)), ...causes].filter(isShown) };
   };
   const before = await diagnosed(view);
   if (wait) for (const line of causeLines(before.causes)) warn(line);

@@ -1,3 +1,4 @@
+import { omit } from 'es-toolkit/object/omit';
 import { haveSameDifference } from '@prox-ops/operations/runtime/findings/difference';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import { stopsRollouts } from '@prox-ops/operations/diagnosis/gates';
@@ -27,6 +28,7 @@ import { causeLines, warningLines } from '../../show/findings';
 import { leaseJson } from '../../show/json';
 import { StackView } from '../../engine/view';
 import { readStackSigns } from '../../plan/drift/signs';
+import { repairsOfUnfinished } from '../../plan/drift/compareNow';
 import { signLines } from '../../show/signs';
 import { keptLines } from '../../plan/heldNodes';
 import { unansweredApis } from '@prox-ops/operations/storage/apis';
@@ -79,7 +81,14 @@ export async function readStackStatus(
     return { situation, status: undefined, signs: [] };
   const status = situation && !situation.answers ? undefined : await stackStatus(view);
   const { causes, facts } = status ?? situation ?? {};
-  return { situation, status, signs: (await readStackSigns(view, { causes, facts })).signs };
+  const { signs } = await readStackSigns(view, { causes, facts });
+  const repairs = status && situation ? await repairsOfUnfinished(view, status) : [];
+  if (!status || !situation || repairs.length === 0) return { situation, status, signs };
+  return {
+    situation: { ...omit(situation, ['next']), causes: repairs },
+    status: { ...status, causes: [...repairs, ...status.causes] },
+    signs,
+  };
 }
 
 /** @param status undefined if the cluster cannot be asked. The nodes are then those of the stack file. */

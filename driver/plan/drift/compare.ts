@@ -33,7 +33,7 @@ import { builtSchematic, schematicTextOf } from '../../engine/state/schematics';
 import { findManualChanges, hasOtherImage, hasOtherSettings, isUnmanaged } from './manualChanges';
 import type { ManualChange } from './manualChange';
 import { readClusterFacts } from './facts';
-import { inRepairOrder, needsNewVm, nodesThatAreOff, withObstacles } from './repairOrder';
+import { inRepairOrder, needsNewVm, nodesThatAreOff, withChangedOptions, withObstacles } from './repairOrder';
 import { editsOf, editedValues } from './edits';
 import { manualHostPartChanges } from './hostParts';
 import { findUnapplied } from './unapplied';
@@ -110,6 +110,7 @@ export async function diagnoseCluster(
     readSides(view, { ...known, lists }, joined, what),
     what === 'all' && fewAtOnce(joined, render),
   ]);
+  const down = causesOf(read).flatMap(({ cause }) => (cause.isDown ? (cause.node ?? []) : []));
   const found = await fewAtOnce(all, async (sides): Promise<Pick<Comparison, 'edits' | 'manualChanges'>> => {
     const { wanted } = sides;
     if (what === 'manual changes' && hasOtherSettings(sides)) await render(sides);
@@ -117,7 +118,7 @@ export async function diagnoseCluster(
     const ofImage = await otherImage(known, talos, sides);
     const others = all.map((one) => ({ talos: one.live.talos ?? '', kubernetes: one.live.kubelet ?? '' }));
     const manualChanges = findManualChanges(
-      { config, encrypted: [...plaintexts.values()], others, ofImage, next },
+      { config, encrypted: [...plaintexts.values()], others, ofImage, next, down },
       sides,
     );
     const edits = what === 'all' ? editsOf(known, sides, next) : [];
@@ -133,7 +134,7 @@ export async function diagnoseCluster(
   const byHand = secrets.clean(found.flatMap((one) => one.manualChanges));
   const [unmanaged, ofNodes] = partition(byHand, (one) => isUnmanaged(config, one));
   const newer = all.flatMap(({ wanted, live }) => newerReleases(state, wanted, live.config));
-  const facts = withObstacles({ ...read, newerReleases: newer }, [...ofNodes, ...ofHosts]);
+  const facts = withChangedOptions(withObstacles({ ...read, newerReleases: newer }, [...ofNodes, ...ofHosts]), byHand);
   const causes = secrets.clean(causesOf(facts));
   const off = nodesThatAreOff(causes).filter(({ node }) => all.some((one) => one.wanted.name === node && !one.isOut));
   const manualChanges = inRepairOrder([

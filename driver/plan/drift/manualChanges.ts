@@ -4,7 +4,7 @@ import { documentsOf } from '@prox-ops/operations/talosForm/documents';
 import type { WayOut, Ways } from '@prox-ops/operations/runtime/findings/finding';
 import { subjectOn } from '@prox-ops/operations/workloads/accepted';
 import { settingSubject } from '@prox-ops/operations/preflight/rules/proxmox/lostSettings';
-import type { OptionDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
+import type { OptionDifference, VmDifference } from '@prox-ops/operations/vmOptions/vmDifferences';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';
 import semver from 'semver';
 import { stepOf } from '../../../config/planner/differences';
@@ -26,7 +26,9 @@ import { wayToDetach, manualDiskChanges } from './disks';
 import { changeBy, FIRST_MAC, type ManualChange, manualChange, wayToKeep } from './manualChange';
 import { type ObservedNode, liveSchematic, type Sides } from './sides';
 import { manualVmChanges } from './vmState';
-import { command, onHost } from '@prox-ops/operations/runtime/findings/ways';
+import { command, onHost, person } from '@prox-ops/operations/runtime/findings/ways';
+import { howToAccept } from '@prox-ops/operations/runtime/findings/remedy';
+import { appliesAtOnce, settingBack } from './settingBack';
 import { tagChange } from './tags';
 
 /*
@@ -47,6 +49,8 @@ export interface ManualChangeSources {
   ofImage: OptionDifference[] | undefined;
   /** The machine configuration that the node would get with its current release. Only needed if it `hasOtherSettings`. */
   next: string | undefined;
+  /** The nodes that do not serve. */
+  down?: string[];
 }
 
 export function hasOtherSettings({ live, recorded }: Sides): boolean {
@@ -84,8 +88,18 @@ export function isUnmanaged({ nodes }: StackConfig, { difference: { node, of, se
   return isOption && nodes[node]?.unmanaged?.includes(setting) === true;
 }
 
+function subjectsOf(node: string, settings: string[]): string[] {
+  return settings.map((setting) => subjectOn(node, settingSubject(setting)));
+}
+
+/** A new VM for a node that is down needs evidence against its disk, and only the diagnosis has that. */
+function afterRepair(node: string, settings: string[]): WayOut {
+  const accepting = howToAccept(subjectsOf(node, settings));
+  return person(`Bring ${node} back before you undo it. If ${node} needs a new VM anyway: ${accepting}`);
+}
+
 function undoing(node: string, settings: string[], needsNewVm = false): WayOut {
-  const subjects = settings.map((setting) => subjectOn(node, settingSubject(setting)));
+  const subjects = subjectsOf(node, settings);
   const replace = needsNewVm ? ['--replace', node] : [];
   const purpose = needsNewVm ? 'undo it with a new VM' : 'undo it';
   return command(purpose, 'roll', ...replace, '--set', `rollout.acceptMissing=${subjects.join(',')}`);
@@ -220,7 +234,7 @@ function restoringMac(
   return onHost('give it its MAC address back', row.node, ['qm', 'set', row.vmid, '--net0', nic]);
 }
 
-function manualHardwareChanges({ config }: ManualChangeSources, sides: Sides): ManualChange[] {
+function manualHardwareChanges({ config, down = [] }: ManualChangeSources, sides: Sides): ManualChange[] {
   const { wanted, recorded, live } = sides;
   const [{ vm, isVmUnsure }, { options }] = [recorded, live];
   if (!options || !vm) return [];
@@ -234,6 +248,13 @@ function manualHardwareChanges({ config }: ManualChangeSources, sides: Sides): M
     sides,
     differences.flatMap(({ setting, next }) => (next === undefined ? setting : [])),
   );
+  const managed = differences.filter(({ setting }) => !config.nodes[wanted.name]?.unmanaged?.includes(setting));
+  const undo = (difference: VmDifference): WayOut => {
+    if (down.includes(wanted.name))
+      return settingBack(sides, difference, managed) ?? detach ?? afterRepair(wanted.name, lost);
+    const atOnce = appliesAtOnce(difference) && settingBack(sides, difference, managed.filter(appliesAtOnce));
+    return atOnce || (detach ?? undoing(wanted.name, lost, true));
+  };
   return differences.map((difference) => {
     const [{ name: node }, { setting }] = [wanted, difference];
     const tag = tagChange(node, live, difference, differences);
@@ -243,7 +264,7 @@ function manualHardwareChanges({ config }: ManualChangeSources, sides: Sides): M
     if (mac && ways.keep)
       ways.keep = wayToKeep(`reserve ${wanted.address} for the new MAC in DHCP, and ${difference.toKeep}`);
     if (tag) ways.undo = tag.undo;
-    else if (lost.includes(setting)) ways.undo = mac ?? detach ?? undoing(node, lost, true);
+    else if (lost.includes(setting)) ways.undo = mac ?? undo(difference);
     return changeBy(actionFor(setting), measured(node, 'hardware', difference), tag?.message, ways);
   });
 }

@@ -3,6 +3,7 @@ import { type DiagnosisFacts, lacksVm, type NodeFacts } from '@prox-ops/operatio
 import { valueOf } from '@prox-ops/operations/runtime/read';
 import { type ActionId, ACTIONS } from './actions';
 import { FIRST_MAC, type ManualChange, manualChange } from './manualChange';
+import { isAboutTag } from './tags';
 
 /*
  * Some advice works only after other advice was followed. For example, a VM whose data disk was detached must get that disk
@@ -38,6 +39,21 @@ const BREAK_TEMPLATE: (ActionId | undefined)[] = ['template-disk', 'template-mig
 export function withObstacles(facts: DiagnosisFacts, changes: ManualChange[]): DiagnosisFacts {
   const ordered = inRepairOrder(changes);
   return { ...facts, nodes: facts.nodes.map((node) => ({ ...node, obstacles: obstaclesOf(node, facts, ordered) })) };
+}
+
+/** Gives each node the options of its VM that were changed manually. Any of them may be why it does not work. */
+export function withChangedOptions(facts: DiagnosisFacts, changes: ManualChange[]): DiagnosisFacts {
+  const nodes = facts.nodes.map((node): NodeFacts => {
+    const changedOptions = changes.filter(
+      ({ difference }) =>
+        difference.node === node.member.name && difference.of === 'hardware' && !isAboutTag(difference),
+    );
+    if (changedOptions.length === 0) return node;
+    // Its silence says nothing about its disk until Proxmox has set these back.
+    const isInDoubt = node.damage?.is === 'dead' && changedOptions.some(({ ways }) => ways.undo.host !== undefined);
+    return { ...node, changedOptions, damage: isInDoubt ? undefined : node.damage };
+  });
+  return { ...facts, nodes };
 }
 
 function obstaclesOf(node: NodeFacts, facts: DiagnosisFacts, changes: ManualChange[]): ManualChange[] {

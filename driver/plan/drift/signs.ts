@@ -53,6 +53,7 @@ export async function readStackSigns(
     vip: config.cluster.vip,
     unwell: [...nodes, ...state.halfReplacedNodes(), ...broken],
     only,
+    nodeFacts: facts?.nodes,
     unreachable: [...unreachable.map(({ member }) => member.name), ...withoutPower.flatMap(({ node }) => node ?? [])],
     redact: (text) => secrets.clean(text),
     readOwnArp: planPorts(view.stack).readArpTable,

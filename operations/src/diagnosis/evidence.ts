@@ -7,6 +7,7 @@ import type { Evidence } from '../runtime/findings/destructive.js';
 import { tryRead, valueOf } from '../runtime/read.js';
 import { type DiagnosisFacts, guestOf, isReady, kubernetesNodeOf, type NodeFacts } from './facts.js';
 import { isUnreachableVm } from './sharedOutage.js';
+import { keepsLogging } from './signs/logLines.js';
 
 /*
  * What shows that the disk of a broken node is at fault. A slow disk, too little memory, a taken address or a broken network
@@ -35,15 +36,31 @@ export async function readDamage(
   clients: Clients,
   facts: DiagnosisFacts,
   node: NodeFacts,
+  now: number | undefined,
 ): Promise<Evidence | undefined> {
   const questions =
     node.machine?.machine === 'ours'
-      ? [failedVolume(clients, node), corruptEtcd(clients, node)]
+      ? [mediumErrors(clients, node, now), failedVolume(clients, node), corruptEtcd(clients, node)]
       : [deadMachine(clients, facts, node)];
   const answers = await Promise.all(questions.map((one) => tryRead(() => one)));
   return answers.map((answer) => valueOf(answer)).find((one) => one !== undefined);
 }
 
+/** A storage that is away causes timeouts and plain I/O errors. Only a disk that cannot read its data reports these. */
+async function mediumErrors({ talos }: Clients, { member }: NodeFacts, now?: number): Promise<Evidence | undefined> {
+  if (now === undefined) return undefined;
+  const lines = await talos.logs(member.address, 'kernel');
+  if (!keepsLogging(lines, MEDIUM_ERROR, now)) return undefined;
+  const volumes = await talos.volumes(member.address);
+  // A patch may put EPHEMERAL on another disk.
+  const system = volumes.find(({ id }) => id === 'STATE') ?? volumes.find(({ id }) => id === 'EPHEMERAL');
+  const disk = system?.disk.replace('/dev/', '');
+  return disk && keepsLogging(lines, `${MEDIUM_ERROR}${disk},`, now)
+    ? { node: member.name, is: 'medium errors', disk }
+    : undefined;
+}
+
+const MEDIUM_ERROR = 'critical medium error, dev ';
 const LONGEST_QUOTE = 200;
 
 /** A volume whose key comes from a server also fails while that server is down. */

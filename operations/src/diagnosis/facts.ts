@@ -63,6 +63,8 @@ export interface NodeFacts {
   vm?: Read<VmFacts>;
   /** The manual changes that must be put right before its VM starts. */
   obstacles?: FindingWith<'code' | 'difference' | 'ways' | 'next'>[];
+  /** The options of its VM that were changed manually. */
+  changedOptions?: FindingWith<'difference' | 'ways'>[];
   /** Its value names the CAs in which the machine differs from the state. */
   machine?: AuthenticatedAnswer<string[]>;
   /** Why its machine answers, but does not work. */

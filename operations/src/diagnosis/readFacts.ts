@@ -142,7 +142,7 @@ async function readEvidence(clients: Clients, facts: DiagnosisFacts, { now }: Cl
     facts.nodes.filter(({ machine }) => machine !== undefined),
     async (node) => {
       if (now !== undefined) node.minutesSinceRestart = await readMinutesSinceRestart(clients, facts, node, now);
-      node.damage = await readDamage(clients, facts, node);
+      node.damage = await readDamage(clients, facts, node, now);
     },
   );
 }

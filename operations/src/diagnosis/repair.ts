@@ -16,7 +16,7 @@ import { named } from '../runtime/words.js';
 import { nodeSubject } from '../workloads/accepted.js';
 import { evidenceOf } from './evidence.js';
 import { guestOf, kubernetesNodeOf, type NodeFacts } from './facts.js';
-import { type Case, nameOf } from './nodeCase.js';
+import { type Case, hostOf, nameOf } from './nodeCase.js';
 import { fromBackups, isServing } from './quorum.js';
 import { IF_NOT, withoutEvidence } from './unknownCause.js';
 
@@ -33,7 +33,14 @@ export function repair(about: Case): WayOut {
     const logs = command(`see why ${name} does not work, which has no VM to replace`, 'health', name);
     return facts.showsLogsOf === name ? person(removal) : withText(logs, removal);
   }
-  if (hasApi) return replacement(about, evidence);
+  const way = hasApi ? replacement(about, evidence) : withoutApi(about, evidence);
+  if (evidence.is !== 'medium errors') return way;
+  const check = `First check the disks of ${hostOf(about)}, because a new VM on a failing disk would fail, too.`;
+  return { ...way, text: `${check}\n${way.text}` };
+}
+
+function withoutApi(about: Case, evidence: Evidence): WayOut {
+  const { facts } = about;
   const lost = about.down.flatMap((one) => evidenceAgainst(about, one) ?? []);
   const later = `${withEvidence(`${evidence.node} needs a new VM`, [evidence])}. Bring the Kubernetes API back first.`;
   return (isServing(facts) ? undefined : fromBackups(facts, lost)) ?? person(later);

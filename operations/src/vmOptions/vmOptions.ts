@@ -38,7 +38,7 @@ const NO_DISK = /cloudinit|media=cdrom|^none/;
 /** Those of them in which no person has inserted a medium. */
 const NO_MEDIUM = /cloudinit|^(file=)?none/;
 /** `virtio=BC:24:11:00:00:01` is short for `virtio,macaddr=BC:24:11:00:00:01`. This matches `virtio=`. */
-const MODEL_BEFORE_MAC = /^(?!macaddr)(\w+)=(?=(\w\w:){5})/;
+export const MODEL_BEFORE_MAC = /^(?!macaddr)(\w+)=(?=(\w\w:){5})/;
 /** A single value may have a name: `machine: type=q35`, `memory: current=4096`. */
 const NAME_OF_SINGLE_VALUE = /^(type|current)=/;
 

@@ -1,7 +1,7 @@
 import { sumBy } from 'es-toolkit/math/sumBy';
 import { isHostOnline, isStorageFull, type ProxmoxSite, type SiteGuest } from '../../clients/proxmox/inventory.js';
 import { hasSucceeded, type Reader, readTaskRows } from '../../clients/proxmox/reads.js';
-import { guestOf, type Member } from '../facts.js';
+import { guestOf, type Member, type NodeFacts } from '../facts.js';
 import type { Ask, RawSign } from './sign.js';
 import { gib } from '../../runtime/sizes.js';
 
@@ -44,6 +44,18 @@ export async function readHostSigns(
     ...states.flatMap((text): RawSign[] => (text ? [{ source: 'Proxmox', rank: 'outside', text }] : [])),
     ...failed,
   ];
+}
+
+/** One sign for all options, so that they hide no other sign. */
+export function changedOptionSigns(node: NodeFacts | undefined): RawSign[] {
+  if (!node?.changedOptions) return [];
+  const values = node.changedOptions.map(
+    ({ difference: { setting, found = 'none', wanted = 'none' } }) => `${setting} is ${found} instead of ${wanted}`,
+  );
+  const text = `VM ${node.member.vm?.vmId} was changed manually: ${values.join('; ')}.`;
+  const undo = node.changedOptions.find(({ ways }) => ways.undo.host !== undefined)?.ways.undo;
+  const note = node.changedOptions.length === 1 ? undo?.text.split('\n')[0] : undefined;
+  return [{ source: 'Proxmox', rank: 'outside', text, note }];
 }
 
 /** For a node whose VM does not run. */

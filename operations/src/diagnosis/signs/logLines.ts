@@ -78,6 +78,14 @@ export function signsInLog(lines: string[], { source, rank, countsEachError }: L
     }));
 }
 
+/** Whether a log keeps having these words. */
+export function keepsLogging(lines: string[], words: string, now: number): boolean {
+  const recent = parsedLines(lines, now).filter(
+    ({ level, text, at }) => level !== 'info' && text.includes(words) && now - at <= OVER_AFTER,
+  );
+  return recent.length >= REPEATS;
+}
+
 /** The lines of a log that are more than information. */
 export function abnormalLines(lines: string[]): string[] {
   return afterKernelStart(lines).filter((line) => parseLine(line).level !== 'info');

@@ -7,10 +7,10 @@ import type { ClusterView } from '../../cluster/view.js';
 import { readLeaseRecord, type RolloutLease } from '../../lease/leaseRecord.js';
 import type { Clock } from '../../runtime/contract/contract.js';
 import { OVER } from '../../runtime/time/waiting.js';
-import { guestOf, type Member } from '../facts.js';
+import { guestOf, type Member, type NodeFacts } from '../facts.js';
 import { addressSigns, type ArpTables, type AskedAddress, readArpTables, readMacs } from './addresses.js';
 import { failingContainers, hasRun } from './containers.js';
-import { powerSigns, readHostSigns } from './host.js';
+import { changedOptionSigns, powerSigns, readHostSigns } from './host.js';
 import { conditionSigns, eventSigns, isTalosOwn, podSigns, podsOn, unreadLogs } from './kubernetes.js';
 import { type LogEnd, readMachineSigns } from './machine.js';
 import { type Ask, mostTelling, type RawSign, safeText, type Sign } from './sign.js';
@@ -28,6 +28,7 @@ export interface SignRequest {
   only?: string | undefined;
   /** Nodes whose machine is known not to answer, or not to be at their address. */
   unreachable?: string[];
+  nodeFacts?: NodeFacts[] | undefined;
   /** Redacts the secrets of the caller, and all that looks like one. */
   redact: (text: string) => string;
   /** The ARP table of this machine. */
@@ -238,6 +239,7 @@ async function readNode(
   const isNews = off && !request.unreachable?.includes(member.name);
   return {
     signs: [
+      ...changedOptionSigns(request.nodeFacts?.find((one) => one.member.name === member.name)),
       ...ofHost,
       ...(isNews ? powerSigns(lists.site, member) : []),
       ...ofAddress,

@@ -19,6 +19,8 @@ export type Evidence = { node: string } & (
   | { is: 'old etcd' }
   | { is: 'corrupt etcd'; report: string }
   | { is: 'failed volume'; volume: string; report: string }
+  /** The kernel keeps reporting them for the system disk. */
+  | { is: 'medium errors'; disk: string }
   /** The Talos on its disk has not answered since its installation. */
   | { is: 'no boot' }
   /** See `readDamage`. */
@@ -56,6 +58,8 @@ function factOf(evidence: Evidence): string {
       return `etcd on ${node} reports "${evidence.report}"`;
     case 'failed volume':
       return `Talos reports "${evidence.report}" for the volume ${evidence.volume} of ${node}`;
+    case 'medium errors':
+      return `the kernel of ${node} keeps reporting medium errors of its system disk ${evidence.disk}`;
     case 'no boot':
       return `the new Talos of ${node} does not boot`;
     case 'dead':

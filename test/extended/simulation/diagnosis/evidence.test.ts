@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import type { WayOut } from '@prox-ops/operations/runtime/findings/finding';
 import { BadDay } from '../../../simulation/histories/badDays/badDay';
+import { UNKNOWN_FAULTS } from '../../../simulation/histories/badDays/unknownFaults';
 import type { Session } from '../../../simulation/world/session';
 import { TROUBLES } from './troubles';
 
-const DESTROYS = /--replace|qm (stop|destroy)|prox-ops destroy|rebuild|backup/;
+const DESTROYS = /--replace|qm (stop|destroy)|prox-ops destroy|rebuild|backup(?!=)/;
 
 function wait({ site }: BadDay, minutes: number): Promise<void> {
   return site.inProxmox(() => site.site.world.clock.delay(minutes * 60_000));
@@ -96,6 +97,48 @@ describe('a machine that does not answer', function () {
     });
 });
 
+describe('an option of a VM that was changed manually', function () {
+  this.timeout(120_000);
+
+  const CHANGES: [setting: string, key: string, added: string][] = [
+    ['net0.link_down', 'net0', 'link_down=1'],
+    ['net0.rate', 'net0', 'rate=0.001,tag=30'],
+    ['net0.mtu', 'net0', 'mtu=576'],
+    ['system.mbps_rd', 'scsi0', 'mbps_rd=1'],
+    ['cpulimit', 'cpulimit', '0.01'],
+    ['usb0', 'usb0', 'host=1a86:55d4'],
+  ];
+
+  it('is a sign of a node that is down, and is set back in Proxmox', async () => {
+    const day = await BadDay.start();
+    await day.inject('w3', { breaks: ['network'] });
+    const { byHand, site } = day.site.proxmox;
+    const { config } = site.vms.find(113)!;
+    for (const [setting, key, added] of CHANGES) {
+      await day.site.inProxmox(() => byHand.edit(113, { [key]: [config[key] ?? [], added].flat().join(',') }));
+      const printed = await day.status();
+      for (const text of [printed, await day.health('w3')]) {
+        assert.match(text, new RegExp(`Proxmox, now: VM 113 was changed manually: ${setting} is`));
+        assert.doesNotMatch(text, DESTROYS);
+      }
+      const { command = [], host } = (await day.site.readStatus()).status!.manualChanges[0]!.ways.undo;
+      assert.deepEqual(command.slice(0, 3), ['qm', 'set', '113'], printed);
+      const { exitCode, output } = await day.site.shell(command, host);
+      assert.equal(exitCode, 0, output);
+      assert.deepEqual((await day.site.readStatus()).status!.manualChanges, [], command.join(' '));
+    }
+  });
+
+  it('keeps a machine from counting as dead', async () => {
+    const day = await BadDay.start();
+    await wait(day, 60);
+    await day.site.shell(['qm', 'set', '113', '--cpulimit', '0.01'], 'loki');
+    await day.inject('w3', { breaks: ['network'] });
+    assert.deepEqual(await unattended(day, 3), ['qm reset 113']);
+    assert.doesNotMatch(await day.status(), DESTROYS);
+  });
+});
+
 describe('a machine that answers, and does not work', function () {
   this.timeout(120_000);
 
@@ -139,6 +182,29 @@ describe('a machine that answers, and does not work', function () {
     assert.match(await day.status(), /bad superblock" for the volume EPHEMERAL of w2\)[^]*roll --replace w2/);
     answering(day, 'w2', { volumes: [{ ...volume, encryption: { keys: ['kms'] } }] });
     assert.doesNotMatch(await day.status(), DESTROYS);
+  });
+
+  it('gets a new VM for medium errors of its system disk, also after a reboot has failed', async () => {
+    const day = await BadDay.start();
+    const repair = await day.inject('c3', UNKNOWN_FAULTS['the system disk has medium errors'].symptoms);
+    const advice =
+      /First check the disks of loki.*\n.*medium errors of its system disk sda\): npx prox-ops roll --replace c3/;
+    assert.match(await day.status(), advice);
+    assert.equal((await day.run('reboot c3')).exitCode, 4);
+    const printed = await day.status();
+    assert.match(printed, advice);
+    assert.doesNotMatch(printed, /finish its work/);
+    assert.match(await day.health('c3'), advice);
+    const { machines } = day.site.site.world;
+    const [{ onBoot }, old] = [machines, machines.of('c3')];
+    machines.onBoot = (vm) => {
+      onBoot(vm);
+      if (vm.name === 'c3' && vm !== old) machines.symptoms.delete('c3');
+    };
+    const replaced = await day.run('roll --replace c3');
+    assert.equal(replaced.exitCode, 0, replaced.printed);
+    await repair();
+    assert.match(await day.status(), /All nodes are up to date/);
   });
 
   const CRASHES = 'Waiting: Error running Containerd(etcd), going to restart forever: exit code 2';

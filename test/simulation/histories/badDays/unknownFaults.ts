@@ -155,6 +155,32 @@ export const UNKNOWN_FAULTS = {
     fact: /XFS \(sda4\): Corruption/,
     damagesDisk: true,
   },
+  'the system disk has medium errors': {
+    of: 'controlplane',
+    symptoms: {
+      breaks: ['etcd', 'API server'],
+      kernel: ['err: critical medium error, dev sda, sector 9437312 op 0x0:(READ) flags 0x0 phys_seg 1 prio class 2'],
+      logs: {
+        etcd: [
+          '{"level":"fatal","ts":"TIME","msg":"failed to read WAL, cannot be repaired","error":"read /var/lib/etcd/member/wal/0000000000000012-00000000001a2b3c.wal: input/output error"}',
+        ],
+      },
+    },
+    fact: /0000000000000012-00000000001a2b3c\.wal: input\/output error/,
+    damagesDisk: true,
+  },
+  'a volume of a pod has medium errors, and the storage of the system disk is away': {
+    of: 'worker',
+    symptoms: {
+      breaks: ['kubelet'],
+      kernel: [
+        'err: critical medium error, dev sdaa, sector 10486800 op 0x0:(READ) flags 0x0 phys_seg 1 prio class 2',
+        'err: sd 0:0:0:0: [sda] tag#88 timing out command, waited 180s',
+        'err: I/O error, dev sda, sector 23072256 op 0x1:(WRITE) flags 0x29800 phys_seg 1 prio class 2',
+      ],
+    },
+    fact: /timing out command/,
+  },
   'the host kills the VM for memory': {
     of: 'worker',
     symptoms: { breaks: ['power'], hostMemory: 10 },

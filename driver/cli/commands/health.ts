@@ -20,7 +20,7 @@ import type { LogEnd } from '@prox-ops/operations/diagnosis/signs/machine';
 import type { Diagnosed } from '@prox-ops/operations/diagnosis/cause';
 import { type DiagnosedReport, diagnosedReport, withoutApi } from '../../features/verify/diagnosed';
 import { type Comparison, diagnoseCluster } from '../../plan/drift/compare';
-import { readStackSigns } from '../../plan/drift/signs';
+import { readRebootSigns, readStackSigns } from '../../plan/drift/signs';
 import { causeLines } from '../../show/findings';
 import { checksJson } from '../../show/json';
 import { recordedCustody } from '@prox-ops/operations/dataDisk/custody';
@@ -119,11 +119,11 @@ export async function readHealth(stack: ReadableStack, options: HealthOptions = 
   const failing = report.ok ? [] : planned ? [planned.name] : failingNodes(report);
   const found =
     report.ok && causes.length === 0
-      ? undefined
+      ? { signs: await readRebootSigns(last, node), logs: new Map<string, LogEnd[]>() }
       : await readStackSigns(last, { causes, facts, nodes: failing, only: node });
-  const withSigns = found?.signs.length ? { ...report, signs: found.signs } : report;
+  const withSigns = found.signs.length > 0 ? { ...report, signs: found.signs } : report;
   if (!planned) return withSigns;
-  const logs = (found?.logs.get(planned.name) ?? []).map((end) => ({ ...end, lines: end.lines.slice(-LAST_LINES) }));
+  const logs = (found.logs.get(planned.name) ?? []).map((end) => ({ ...end, lines: end.lines.slice(-LAST_LINES) }));
   return { ...withSigns, summary: `${planned.name}: ${report.summary}`, node: planned.name, logs };
 }
 

@@ -9,6 +9,7 @@ import { secrets } from '../../run/secretFilter';
 import { planPorts } from '../ports';
 import { membersOf } from './facts';
 import { electionSigns } from '@prox-ops/operations/diagnosis/signs/elections';
+import { rebootSigns } from '@prox-ops/operations/diagnosis/signs/reboots';
 
 /** What the caller has found out already. */
 export interface KnownTrouble {
@@ -45,6 +46,7 @@ export async function readStackSigns(
   const withoutPower = causes.filter(({ cause }) => cause.isDown && ['host', 'power'].includes(cause.layer));
   const [read, { clock }] = [cluster ?? (await view.cluster()), clusterPorts(view.stack)];
   const elections = facts && only === undefined ? electionSigns(read.session.talos, facts, clock.now()) : [];
+  const reboots = facts ? await readRebootSigns(view, only) : [];
   const report = await readSigns({
     view: read,
     clock,
@@ -58,5 +60,13 @@ export async function readStackSigns(
     redact: (text) => secrets.clean(text),
     readOwnArp: planPorts(view.stack).readArpTable,
   });
-  return { ...report, signs: [...report.signs, ...(await elections)] };
+  return { ...report, signs: [...report.signs, ...(await elections), ...reboots] };
+}
+
+/** The nodes that keep rebooting, although they may pass all checks. @param only no other node is shown. */
+export async function readRebootSigns(view: StackView, only?: string): Promise<SignReport['signs']> {
+  const { config } = await view.configAndState({ runsSops: false });
+  const now = clusterPorts(view.stack).clock.now();
+  const signs = await rebootSigns(await view.cluster(), config.rollout.leaseNamespace, now);
+  return signs.filter(({ node }) => (only ?? node) === node);
 }

@@ -1,14 +1,14 @@
 import { union } from 'es-toolkit/array/union';
 import { namespacedName, type Node, type Pod } from '../clients/kubernetesObjects.js';
 import { isLiving } from '../clients/podLife.js';
-import type { ClusterBaseline, Counter } from '../cluster/baseline.js';
+import type { ClusterBaseline, Counter, GateReading } from '../cluster/baseline.js';
 import { type CheckContext, type CheckRound, isChecked, symptom } from '../cluster/check.js';
 import { type EtcdView, termOf } from '../cluster/etcdView.js';
 import { conditionsOf, taintsOf } from '../cluster/nodeMarks.js';
 import { referenceTo } from '../cluster/timeoutReasons.js';
 import type { Finding } from '../runtime/findings/finding.js';
 import { counted } from '../runtime/words.js';
-import { isAcceptedMissing, subjectOn } from '../workloads/accepted.js';
+import { isAcceptedMissing, nodeSubject, subjectOn } from '../workloads/accepted.js';
 import { containersOf, hasCrashedLately } from '../workloads/podState.js';
 import { isEssential, subjectOfSystemPod } from '../node/essentialPods.js';
 import { earlySigns, keyOf } from './pods.js';
@@ -54,6 +54,7 @@ export class ClusterComparison {
   private readonly counters: Record<string, Counter>;
   private readonly seen = new Set<string>();
   private readonly risenAt = new Map<string, number>();
+  private boot: string | undefined;
 
   constructor(
     private readonly before: ClusterBaseline,
@@ -74,7 +75,24 @@ export class ClusterComparison {
     return { ...this.before, counters: { ...this.counters } };
   }
 
-  /** The same, with all that is wrong in this round, so that the next node is not blamed for it. */
+  /** What the last round has read: the counters, and the boot id of the changed node. */
+  get lastReading(): GateReading {
+    return { counters: this.baseline.counters, boot: this.boot };
+  }
+
+  /** The nodes that this run has finished, and that have booted again since. */
+  async rebootedNodes(round: CheckRound): Promise<string[]> {
+    const { boots = {} } = this.before;
+    return (await round.view.nodes())
+      .filter(({ metadata: { name }, status }) => {
+        const boot = status?.nodeInfo?.bootID;
+        return Boolean(boot) && (boots[name] ?? boot) !== boot;
+      })
+      .map(({ metadata }) => metadata.name)
+      .filter((name) => isChecked(round, name) && !isAcceptedMissing(nodeSubject(name), round.settings));
+  }
+
+  /** The baseline, with all that is wrong in this round, so that the next node is not blamed for it. */
   async accepting({ view, clock }: CheckRound): Promise<ClusterBaseline> {
     const [nodes, pods, now] = [await view.nodes(), await view.pods(), clock.now()];
     const marks = (kind: (typeof KINDS)[number]): Record<string, string[]> =>
@@ -99,6 +117,7 @@ export class ClusterComparison {
   async problems(round: CheckRound, etcd: Promise<EtcdView>): Promise<Finding[]> {
     const { view, settings } = round;
     const [nodes, pods, term] = await Promise.all([view.nodes(), view.pods(), etcd.then(termOf, () => undefined)]);
+    this.boot = nodes.find(({ metadata }) => metadata.name === this.change?.node)?.status?.nodeInfo?.bootID;
     const watched = pods.filter(
       (pod) => isLiving(pod) && isSystemPod(pod) && !this.before.restarting.includes(counterOf(pod)),
     );

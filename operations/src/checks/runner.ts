@@ -21,7 +21,7 @@ import { podsCheck } from './pods.js';
 import { Retries, type Writer } from './retries.js';
 import { ofStorageSystems, storageCheck } from './storage.js';
 import { counted, ended, named } from '../runtime/words.js';
-import { podWarningEvents } from '../cluster/timeoutReasons.js';
+import { explainProblems } from '../cluster/timeoutReasons.js';
 import type { ClusterView } from '../cluster/view.js';
 
 /** The health checks of a cluster, in the order in which they are shown. */
@@ -244,8 +244,7 @@ class Rounds {
   }
 
   private async explain(report: HealthReport): Promise<string[]> {
-    const pods = this.problems.flatMap(({ pod }) => pod ?? []);
-    const reasons = await podWarningEvents(this.ctx.session.kubernetes, pods);
+    const reasons = await explainProblems(this.ctx.session.kubernetes, this.problems);
     if (reasons.length > 0) this.shown = { ...report, reasons };
     return reasons;
   }

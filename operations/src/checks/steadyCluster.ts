@@ -9,11 +9,16 @@ import { excusedNodes } from '../node/brokenNodes.js';
 import { readNode } from '../node/cordon.js';
 import { onError } from '../runtime/errors.js';
 import type { Finding } from '../runtime/findings/finding.js';
-import { FIX } from '../runtime/findings/remedy.js';
+import { type Refusal, refusalsAbout } from '../runtime/findings/refusal.js';
+import { FIX, proxOps } from '../runtime/findings/remedy.js';
+import { aboutNode } from '../runtime/findings/subject.js';
+import { named } from '../runtime/words.js';
 import { expectWithin, type Step } from '../step/step.js';
 import { ClusterComparison, type ExplainingChange } from './comparison.js';
 import { checkContextOf } from './runner.js';
 import { brokenEssentialPods } from './systemPods.js';
+
+const refusal = refusalsAbout('health');
 
 /** Milliseconds. */
 const LOOK_EVERY = 5_000;
@@ -66,15 +71,34 @@ export async function waitForSteadyCluster(step: Step, { wasInService, record }:
 /**
  * The change of a broken node, or of one with a broken pod, may be the repair. It has failed if a node that this run has changed
  * still has such a pod.
+ * @throws Refusal for a reboot, which no wait undoes.
  */
 async function obstacles({ node }: Step, round: CheckRound, comparison: ClusterComparison): Promise<Finding[]> {
   const { view, clock, settings } = round;
   const worse = await comparison.problems(round, view.etcd());
   if (isBroken(await view.node(node.name))) return [];
   const broken = brokenEssentialPods({ pods: await view.pods(), nodes: await view.nodes() }, clock.now(), settings);
-  if (!broken.some((one) => one.node === node.name)) return [...broken.map(({ problem }) => problem), ...worse];
+  if (!broken.some((one) => one.node === node.name)) {
+    const rebooted = await comparison.rebootedNodes(round);
+    if (rebooted.length > 0) throw unplannedReboot(node.name, rebooted);
+    return [...broken.map(({ problem }) => problem), ...worse];
+  }
   const { changed } = comparison.baseline;
   return broken.filter((one) => one.node !== node.name && changed.includes(one.node)).map(({ problem }) => problem);
+}
+
+/** The next run has a new baseline, so it continues. */
+function unplannedReboot(next: string, rebooted: string[]): Refusal {
+  const [has, it] = rebooted.length === 1 ? ['has', 'it'] : ['have', 'them'];
+  return refusal('health-check-fails', {
+    ...aboutNode(next),
+    message: `${named(rebooted)} ${has} rebooted since this run changed ${it}, although the run did not ask for that. The change may make nodes crash, so the run stops here.`,
+    remedy: {
+      fix: `find out why. This command shows whether the reboots continue: ${proxOps(`health ${rebooted[0]}`)}`,
+      next: 'retry',
+      which: 'continues with the remaining nodes, so run it only if the change is not the cause',
+    },
+  });
 }
 
 /** For the health gate of a node. Undefined if the node only returns as it was: nothing about the others may hold that up. */

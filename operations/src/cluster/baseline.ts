@@ -20,6 +20,14 @@ export interface ClusterBaseline {
   restarting: string[];
   /** The nodes that the run has changed. */
   changed: string[];
+  /** By node: the boot id with which it has passed its health gate in this run. Absent in a lease of an earlier release. */
+  boots?: Record<string, string>;
+}
+
+/** What the health gate of a changed node adds to the baseline. */
+export interface GateReading {
+  counters?: ClusterBaseline['counters'];
+  boot?: string | undefined;
 }
 
 /** Its last value, and how far it has risen during the run without a change that explains it. */

@@ -2,6 +2,9 @@ import { readEtcdState } from '../clients/etcdState.js';
 import type { Kubernetes } from '../clients/kubernetes.js';
 import type { Event, Pod } from '../clients/kubernetesObjects.js';
 import type { Talos } from '../clients/talos.js';
+import type { Finding } from '../runtime/findings/finding.js';
+import { safeText } from '../runtime/safeText.js';
+import { redactSecretShapes } from '../runtime/secretShapes.js';
 import { ended } from '../runtime/words.js';
 
 /* What a wait quotes after its timeout (`Look.explain`). The state that it has polled often shows only the symptom. */
@@ -21,6 +24,35 @@ export function referenceTo({ metadata: { namespace = '', name, uid, annotations
   // The kubelet reports the events of a static pod with its own id for that pod.
   const id = annotations?.['kubernetes.io/config.mirror'] ?? uid;
   return { namespace, name, ...(id !== undefined && { uid: id }) };
+}
+
+/** What Kubernetes reports about the workloads and the pods of these problems, as sentences. */
+export async function explainProblems(
+  kubernetes: Kubernetes,
+  problems: readonly Partial<Finding>[],
+): Promise<string[]> {
+  const controllers = problems.flatMap(({ controller }) => controller ?? []).slice(0, MOST_PODS);
+  const pods = problems.flatMap(({ pod }) => pod ?? []);
+  const reports = controllers.map((controller) => controllerReport(kubernetes, controller));
+  return (await Promise.all([...reports, podWarningEvents(kubernetes, pods)])).flat();
+}
+
+/** A StatefulSet, and many custom kinds, report a pod that they cannot create only in an event. */
+async function controllerReport(
+  kubernetes: Kubernetes,
+  { kind, namespace, name, failure }: NonNullable<Finding['controller']>,
+): Promise<string[]> {
+  const report = (text: string): string[] => [`${kind} ${namespace}/${name} reports ${quoted(text)}`];
+  if (failure !== undefined) return report(failure);
+  const query = { fieldSelector: 'type=Warning' };
+  const events = (await kubernetes.list<Event>(`/api/v1/namespaces/${namespace}/events`, query)) ?? [];
+  const hasReplicaSets = ['Deployment', 'Rollout'].includes(kind);
+  const isOwn = ({ involvedObject: about }: Event): boolean =>
+    (about?.kind === kind && about.name === name) ||
+    (hasReplicaSets && about?.kind === 'ReplicaSet' && about.name?.replace(/-\w+$/, '') === name);
+  const own = events.filter((event) => event.type === 'Warning' && isOwn(event));
+  const newest = own.toSorted((a, b) => lastSeen(a) - lastSeen(b)).at(-1);
+  return newest ? report(`${newest.reason}: ${newest.message ?? ''}`) : [];
 }
 
 /** The newest Warning event of each of the first pods, as sentences. */
@@ -70,6 +102,7 @@ export async function serviceStates(talos: Talos, address: string, services: rea
 }
 
 function quoted(text: string): string {
-  const line = text.replaceAll(/\s+/g, ' ');
+  // A secret that is cut would no longer be recognized.
+  const line = safeText(text, redactSecretShapes).replaceAll(/\s+/g, ' ');
   return line.length > LONGEST_QUOTE ? `${line.slice(0, LONGEST_QUOTE)}...` : ended(line);
 }

@@ -1,3 +1,4 @@
+import { omit } from 'es-toolkit/object/omit';
 import type { Holder, Processes } from '../runtime/processes/processes.js';
 import { withNode, type NodeInProgress, type RolloutLease } from './leaseRecord.js';
 import { proxOps } from '../runtime/findings/remedy.js';
@@ -139,6 +140,11 @@ export function acquiredLease(
   const continued = record?.inProgress.some(({ node }) => node === progress.node);
   if (!continued) delete before.batch;
   if (before.inProgress?.length === 0 && before.baseline?.run !== asking.run) delete before.baseline;
+  if (before.baseline?.boots) {
+    // The run may reboot a node for which it takes the lease. And between two runs, anything may have rebooted the others.
+    const { boots, run } = before.baseline;
+    before.baseline = { ...before.baseline, boots: run === asking.run ? omit(boots, [asking.node]) : {} };
+  }
   const taken: RolloutLease = {
     ...before,
     holder: asking.holder,

@@ -400,7 +400,7 @@ async function checkHealthThenRelease(step: Step, pendingRestore: boolean): Prom
   await fileSnapshot(step.inputs, step.ctx.clock);
   // The kubelet may have registered a deleted Node during the checks, and the record ends with the lease.
   await restoreManualMetadata(step);
-  await releaseWithRecord(step, 'healthy', comparison?.baseline.counters);
+  await releaseWithRecord(step, 'healthy', comparison?.lastReading);
   return { checks: `${health.passed}/${health.total}`, ...(copied > 0 && { copied: String(copied) }) };
 }
 
@@ -409,13 +409,13 @@ async function unhealthy(step: Step, health: HealthReport): Promise<never> {
   const { node, settings } = step;
   const fault = ownFaults(health, node.name);
   const failed = health.checks.flatMap(({ id, result }) => (result.outcome === 'fail' ? [{ id, ...result }] : []));
-  // The new release may be why a workload is not back. Only a person can decide that.
-  const mayBeRelease = fault !== '' || failed.some(({ id }) => id === 'workloads');
+  // The new release may be why a workload is not back, but nothing shows that. Only `blame` offers a rollback.
+  const isCleared = fault === '' && !failed.some(({ id }) => id === 'workloads');
   const subjects = failed.flatMap(({ problems = [] }) => problems.flatMap(({ acceptedAs }) => acceptedAs ?? []));
   const message = `The cluster was still not healthy after ${settings.healthTimeout} s (rollout.healthTimeout). ${healthText(health)}`;
   const remedy: NextAction = {
     fix: FIX,
-    ...(mayBeRelease ? { or: 'roll back' } : { note: `${node.name} itself is healthy, so do not roll it back` }),
+    ...(isCleared && { note: `${node.name} itself is healthy, so do not roll it back` }),
     ...(await wayPastBrokenNodes(step, subjects)),
   };
   const failure = refusal('health-check-fails', { ...aboutNode(node.name), message, remedy });

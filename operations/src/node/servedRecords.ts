@@ -10,9 +10,9 @@ import { missingOf, readServing } from '../workloads/missing.js';
 import { claimableOn, readSlices } from '../workloads/resourceSlices.js';
 import { servesNothing, servedBy, withoutAccepted, type ServedByNode } from '../workloads/served.js';
 import { recordEarlier, recordProgress, releaseLease, requireLease, type HeldLease } from '../lease/rolloutLease.js';
-import { podWarningEvents } from '../cluster/timeoutReasons.js';
+import { explainProblems } from '../cluster/timeoutReasons.js';
 import { ClusterView } from '../cluster/view.js';
-import type { ClusterBaseline } from '../cluster/baseline.js';
+import type { ClusterBaseline, GateReading } from '../cluster/baseline.js';
 
 /** Milliseconds. */
 const LOOK_EVERY = 5_000;
@@ -69,8 +69,7 @@ async function waitedForEarlier(step: Step, node: Node): Promise<boolean> {
     look: async () => {
       missing = await reviewEarlier(step, node);
       if (missing.length === 0) return { done: true };
-      const pods = missing.flatMap(({ pod }) => pod ?? []);
-      const explain = (): Promise<string[]> => podWarningEvents(step.session.kubernetes, pods);
+      const explain = (): Promise<string[]> => explainProblems(step.session.kubernetes, missing);
       return { waiting: symptomsText(missing), left: { missing: missing.length }, explain };
     },
     failure: 'What earlier nodes of this rollout served was not back',
@@ -112,12 +111,12 @@ export async function expectedBack(step: Step): Promise<ServedByNode[]> {
 
 /**
  * Releases the lease, and keeps the node's record for the next nodes.
- * @param counters as its health gate has last read them. Without them, the next reading counts, because this change may have raised them.
+ * @param reading the last one of its health gate. Without counters, the next reading counts, because this change may have raised them.
  */
 export async function releaseWithRecord(
   step: Step,
   how: 'healthy' | 'removed',
-  counters?: ClusterBaseline['counters'],
+  reading: GateReading = {},
 ): Promise<void> {
   const { runId: run, clock, whenPassed } = step.ctx;
   await whenPassed?.(() => requireLease(step));
@@ -130,9 +129,11 @@ export async function releaseWithRecord(
     const records = [...others, ...(own ? [own] : [])]
       .map((one) => withoutAccepted(one, step.settings))
       .filter((one) => !servesNothing(one));
+    const { counters, boot } = reading;
+    const boots = { ...baseline?.boots, ...(boot && { [node]: boot }) };
     return {
       earlier: recordsThatFit(records),
-      ...(baseline && { baseline: { ...baseline, run, counters, changed: [...baseline.changed, node] } }),
+      ...(baseline && { baseline: { ...baseline, run, counters, boots, changed: [...baseline.changed, node] } }),
     };
   });
 }

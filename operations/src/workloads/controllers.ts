@@ -1,11 +1,11 @@
 import type { V1PodTemplateSpec } from '@kubernetes/client-node';
-import { namespacedName, type KubeObject } from '../clients/kubernetesObjects.js';
+import { type Condition, namespacedName, type KubeObject } from '../clients/kubernetesObjects.js';
 import type { ApiPath } from '../clients/permissions.js';
 import { type Database, DATABASES } from './cloudNativePg.js';
 
 export type Controller = KubeObject<
   { replicas?: number; template?: V1PodTemplateSpec; podManagementPolicy?: string },
-  { availableReplicas?: number }
+  { availableReplicas?: number; conditions?: Condition[] }
 >;
 
 /** The objects that set how many pods a workload should have, by the name of the workload. */

@@ -82,7 +82,23 @@ function missingPods(name: string, before: number, pods: Pod[], cluster: Serving
   const why = late ? whyLate(late) : 'its controller has not replaced the others';
   const count = expected === 1 && pods.length > 1 ? 'no Ready pod' : `${ready} of ${expected} pods Ready`;
   const text = `${name} has ${count} (${why})`;
-  return [symptom(text, { object: name, acceptedAs: subjectOf(name), ...(late && { pod: referenceTo(late) }) })];
+  const details = {
+    ...(late && { pod: referenceTo(late) }),
+    ...(pods.length < expected && { controller: controllerOf(name, cluster.controllers) }),
+  };
+  return [symptom(text, { object: name, acceptedAs: subjectOf(name), ...details })];
+}
+
+function controllerOf(workload: string, { sets }: Controllers): NonNullable<Finding['controller']> {
+  const [kind = '', namespace = '', name = ''] = workload.split(/[ /]/);
+  const { conditions = [] } = sets.get(workload)?.status ?? {};
+  const failure = conditions.find(({ type, status }) => type === 'ReplicaFailure' && status === 'True');
+  return {
+    kind,
+    namespace,
+    name,
+    ...(failure && { failure: `${failure.reason ?? failure.type}: ${failure.message ?? ''}` }),
+  };
 }
 
 /** For a deleted workload, the pods that exist are the pods that are wanted. */

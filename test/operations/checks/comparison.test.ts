@@ -113,6 +113,60 @@ describe('the health gate compares the cluster with the baseline of the run', ()
     });
   });
 
+  describe('for the boots of finished nodes', () => {
+    const crashes = (name: string) => (world.machine(name).vm.bootId = node(name).status.nodeInfo.bootID = 'crashed');
+
+    beforeEach(async () => {
+      await reboots('w1');
+      await returns('w1');
+    });
+
+    it('finishes the node in progress, stops before the next, and continues in the next run', async () => {
+      await reboots('w2');
+      crashes('w1');
+      await returns('w2');
+      await expectStepError(leaves('w3'), /w1 has rebooted since this run changed it/, /health w1\nThen run the same/);
+      assert.equal(noted('node'), undefined);
+      run = world.run('next');
+      await leaves('w3');
+    });
+
+    it('ignores a node that the run has not changed, and one that is accepted as missing', async () => {
+      for (const name of ['w1', 'w3']) crashes(name);
+      world.set({ acceptMissing: ['node/w1'] });
+      await leaves('w2');
+    });
+
+    it('ignores a second reboot that the run asks for', async () => {
+      await leaves('w1');
+      crashes('w1');
+      await returns('w1');
+      await leaves('w2');
+    });
+
+    it('resumes a run after a power cut', async () => {
+      await reboots('w2');
+      for (const name of ['w1', 'w2']) crashes(name);
+      world.proofs.set('run', true);
+      run = world.run('next');
+      await returns('w2');
+      await leaves('w3');
+    });
+
+    it('does not stop the repair of a broken node', async () => {
+      crashes('w1');
+      condition('w2', 'Ready', 'Unknown').shift();
+      await leaves('w2');
+    });
+
+    it('reads a baseline without boots', async () => {
+      const { annotations } = world.lease()!.metadata;
+      annotations['prox-ops.io/baseline'] = JSON.stringify({ ...JSON.parse(noted('baseline')!), boots: undefined });
+      crashes('w1');
+      await leaves('w2');
+    });
+  });
+
   describe('for the elections of etcd', () => {
     for (const [name, seconds] of [
       ['c2', 15],

@@ -54,6 +54,41 @@ describe('what a node served (I10)', () => {
       assert.deepEqual([noted('node'), noted('fault')], ['w1', undefined]);
     });
 
+  describe('if its controller cannot create a pod', () => {
+    const message = 'failed calling webhook "policy": Post "https://policy/validate?token=hunter2": timeout';
+    const warn = (kind: string, name: string, text = message) =>
+      world.kubernetes.put(`/api/v1/namespaces/default/events/${name}.1`, {
+        type: 'Warning',
+        reason: 'FailedCreate',
+        message: text,
+        involvedObject: { kind, name, namespace: 'default' },
+      });
+    const fails = async (pod: string, quote: RegExp) => {
+      await begin();
+      world.kubernetes.remove(`${PODS}/${pod}`);
+      const error = await expectStepError(finish(), quote);
+      assert.doesNotMatch(error.message, /hunter2|rollback|another workload/);
+    };
+
+    it('quotes the condition without a secret, and offers no rollback', async () => {
+      const conditions = [{ type: 'ReplicaFailure', status: 'True', reason: 'FailedCreate', message }];
+      world.kubernetes.at(SHOP).status = { conditions };
+      await fails('shop-0', /Deployment default\/shop reports FailedCreate: failed calling webhook/);
+    });
+
+    it('quotes the event of its ReplicaSet', async () => {
+      warn('ReplicaSet', 'shop-6d5f7');
+      warn('ReplicaSet', 'shop-search-6d5f7', 'another workload');
+      await fails('shop-0', /Deployment default\/shop reports FailedCreate: failed calling webhook/);
+    });
+
+    it('quotes the event of a StatefulSet', async () => {
+      deploy(world, 'StatefulSet', 'queue', ['w1']);
+      warn('StatefulSet', 'queue', 'exceeded quota: memory');
+      await fails('queue-0', /StatefulSet default\/queue reports FailedCreate: exceeded quota/);
+    });
+  });
+
   it('is not back while it is Ready only between crashes', async () => {
     await begin();
     shop(justRestarted());

@@ -6,6 +6,7 @@ import { isBroken } from '../../cluster/nodes.js';
 import type { ClusterView } from '../../cluster/view.js';
 import { readLeaseRecord, type RolloutLease } from '../../lease/leaseRecord.js';
 import type { Clock } from '../../runtime/contract/contract.js';
+import { safeText } from '../../runtime/safeText.js';
 import { OVER } from '../../runtime/time/waiting.js';
 import { guestOf, type Member, type NodeFacts } from '../facts.js';
 import { addressSigns, type ArpTables, type AskedAddress, readArpTables, readMacs } from './addresses.js';
@@ -13,7 +14,7 @@ import { failingContainers, hasRun } from './containers.js';
 import { changedOptionSigns, powerSigns, readHostSigns } from './host.js';
 import { conditionSigns, eventSigns, isTalosOwn, podSigns, podsOn, unreadLogs } from './kubernetes.js';
 import { type LogEnd, readMachineSigns } from './machine.js';
-import { type Ask, mostTelling, type RawSign, safeText, type Sign } from './sign.js';
+import { type Ask, mostTelling, type RawSign, type Sign } from './sign.js';
 
 /** The cluster to read, and what the caller knows about it. */
 export interface SignRequest {

@@ -1,4 +1,4 @@
-import { stripVTControlCharacters } from 'node:util';
+import { safeText } from '../../runtime/safeText.js';
 
 /** Something abnormal that a system reports, in its own words. It has no secret, and no line of an application's log. */
 export interface Sign {
@@ -40,12 +40,6 @@ const MOST_OF_SOURCE = 3;
 const LOWER_BY = 1.5;
 const LONGEST_QUOTE = 300;
 
-/** As in the options of a mount, a kernel argument, or the query of a URL. */
-const ASSIGNED_SECRET =
-  /((?:pass(?:word|wd|phrase)?|secret|token|key|signature|credential)\\?["']?=\\?["']?)[^\s,;&"'\\]+/gi;
-/** The kubelet prints the whole container, with its environment, in some errors. */
-const CONTAINER_DUMP = /&Container\{.*\}/s;
-
 /** The few that are shown. @param found the more telling first within each source and rank. */
 export function mostTelling(found: RawSign[], now: number, redact: (text: string) => string): Sign[] {
   const rankOf = ({ rank }: RawSign): number => RANKS.indexOf(rank);
@@ -71,13 +65,4 @@ export function mostTelling(found: RawSign[], now: number, redact: (text: string
         text: note === undefined ? quote : `${quote} ${safeText(note, redact)}`,
       };
     });
-}
-
-/** The text of another system without secrets, and without what would control a terminal. It keeps its line breaks. */
-export function safeText(text: string, redact: (text: string) => string): string {
-  const plain = stripVTControlCharacters(text).replaceAll(/(?!\n)[\p{Cc}\p{Cf}\u2028\u2029]/gu, ' ');
-  return redact(plain)
-    .split('\n')
-    .map((line) => line.replace(CONTAINER_DUMP, '[container]').replaceAll(ASSIGNED_SECRET, '$1[secret]'))
-    .join('\n');
 }

@@ -82,6 +82,8 @@ export interface Finding extends Waiting {
 interface Waiting {
   /** The pod that does not work. A timeout quotes its events. */
   pod?: { namespace: string; name: string; uid?: string };
+  /** The workload that lacks pods, with the condition in which it says why. A timeout quotes that, or else its events. */
+  controller?: { kind: string; namespace: string; name: string; failure?: string };
   /** It comes and goes, like the pod of a CronJob, so no baseline shows whether it is new. It stops no rollout. */
   occasional?: true;
   /** It is about a pod of the pod network or the control plane, on a node that works. */

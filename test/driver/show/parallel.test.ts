@@ -48,7 +48,10 @@ describe('driver: several workers at the same time', () => {
   it('are passed to the lifecycle steps as a batch', () => {
     const run = startRun({ runId: 'r' } as Session, {});
     assert.deepEqual(contextOf(run), { runId: 'r' });
-    assert.deepEqual(contextOf(withBatch(run, { together: ['w1', 'w2'] })), { runId: 'r', batch: ['w1', 'w2'] });
+    assert.deepEqual(contextOf(withBatch(run, { together: ['w1', 'w2'] })), {
+      runId: 'r',
+      update: { batch: ['w1', 'w2'] },
+    });
   });
 
   it('are all named in the status if they are out of service', () => {

@@ -409,8 +409,11 @@ async function unhealthy(step: Step, health: HealthReport): Promise<never> {
   const { node, settings } = step;
   const fault = ownFaults(health, node.name);
   const failed = health.checks.flatMap(({ id, result }) => (result.outcome === 'fail' ? [{ id, ...result }] : []));
+  // A problem of its etcd member has no `node`, and only names it.
+  const ofNodes = failed.flatMap(({ id, problems = [] }) => (id === 'nodes' ? problems : []));
+  const isNamed = ofNodes.some(({ found = '' }) => found.split(/[\s:,]/).includes(node.name));
   // The new release may be why a workload is not back, but nothing shows that. Only `blame` offers a rollback.
-  const isCleared = fault === '' && !failed.some(({ id }) => id === 'workloads');
+  const isCleared = fault === '' && !isNamed && !failed.some(({ id }) => id === 'workloads');
   const subjects = failed.flatMap(({ problems = [] }) => problems.flatMap(({ acceptedAs }) => acceptedAs ?? []));
   const message = `The cluster was still not healthy after ${settings.healthTimeout} s (rollout.healthTimeout). ${healthText(health)}`;
   const remedy: NextAction = {

@@ -203,6 +203,7 @@ describe('a machine that answers, and does not work', function () {
     };
     const replaced = await day.run('roll --replace c3');
     assert.equal(replaced.exitCode, 0, replaced.printed);
+    assert.doesNotMatch(replaced.printed, /itself is healthy/);
     await repair();
     assert.match(await day.status(), /All nodes are up to date/);
   });

@@ -63,6 +63,11 @@ describe('the abnormal lines of a log', () => {
     assert.deepEqual(quotes('Talos', lines), ['failed to pull image "etcd": not found']);
   });
 
+  it('have the flag that etcd refuses, and not its usage', () => {
+    for (const refusal of ['flag provided but not defined: -typo', 'invalid value "x" for flag -quota: parse error'])
+      assert.deepEqual(quotes('etcd', [refusal, 'Usage:', '  etcd --version']), [refusal]);
+  });
+
   it('begin with the last words of a container', () => {
     const lines = [
       'E0101 11:59:00.000000       1 run.go:72] "no certificate"',

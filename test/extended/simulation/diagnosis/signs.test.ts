@@ -10,14 +10,14 @@ const quoted = (text: string): string[] =>
   [...text.matchAll(/^ {2}([\w -]+), (?:now|\S+ ago): (.*)/gm)].map(([, source, words]) => `${source}: ${words}`);
 
 describe('what the systems report', () => {
-  it('is not asked for in a sound cluster', async () => {
+  it('is not asked for in a sound cluster, but for one list of reboots', async () => {
     const day = await BadDay.start();
     const asked: string[] = [];
     day.site.site.world.trouble = ({ request }) => (asked.push(request), {});
     assert.doesNotMatch(await day.status(), /What the systems report/);
     assert.deepEqual(
       asked.filter((request) => /talosctl (logs|service|read \/proc\/(net|mem))|\/events/.test(request)),
-      [],
+      ['GET /api/v1/events'],
     );
   });
 

@@ -3,7 +3,7 @@ import type { StepInputs } from '@prox-ops/operations/step/step';
 import { riskyChanges } from '@prox-ops/operations/methods/settings/differences';
 import type { GuardedNode, OneByOne } from '@prox-ops/operations/methods/settings/oneByOne';
 import { withoutDefaults } from '@prox-ops/operations/vmOptions/vmArguments';
-import * as pulumi from '@pulumi/pulumi';
+import type * as pulumi from '@pulumi/pulumi';
 import type { NextMachine } from '@prox-ops/operations/runtime/contract/contract';
 import { type HarmfulStep, permissionIn, requirePermission } from '@prox-ops/operations/step/permitted';
 import { plannedOptions } from '@prox-ops/operations/vmOptions/vmOptions';

@@ -32,7 +32,7 @@ function findingsIn(
     events.findLast((event) => event.type === 'run.finished')?.findings,
     exitCode === ExitCode.blocked ? events.findLast((event) => event.type === 'preflight')?.blockers : [],
   ];
-  return (sources.find((findings) => findings?.length) ?? []) as ProxOpsError['findings'];
+  return sources.find((findings) => findings?.length) ?? [];
 }
 
 export function abortedError(command: string, reason: unknown): ProxOpsError {

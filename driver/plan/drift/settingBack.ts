@@ -55,7 +55,7 @@ function withEarlierParts({ recorded, live }: Sides, key: string, differences: V
   if (whole) return earlier(whole) ?? '';
   const { first } = OPTION_KINDS[optionFamily(key)] ?? {};
   const changed = differences.map(({ part }) => part);
-  const text = String(live.config?.[key] ?? '');
+  const text = String((live.config?.[key] as string | number | undefined) ?? '');
   const isSplit = changed.includes('model') || changed.includes('macaddr');
   const kept = (isSplit ? text.replace(MODEL_BEFORE_MAC, 'model=$1,macaddr=') : text)
     .split(',')

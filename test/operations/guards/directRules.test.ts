@@ -96,7 +96,7 @@ describe('the rules of a plan in a direct pulumi up', () => {
     [
       'replication-target-offline',
       'a VM whose copies on an offline host cannot be deleted',
-      () => void world.proxmox.memberships.of.set(8011, { replication: [{ id: '8011-0', target: 'pve2' }] } as never),
+      () => void world.proxmox.memberships.of.set(8011, { replication: [{ id: '8011-0', target: 'pve2' }] }),
     ],
     [
       'vm-role-lost',
@@ -235,7 +235,7 @@ describe('the rules of a plan in a direct pulumi up', () => {
 
   it('let a healthy node pass, also to a free address and with another endpoint', async () => {
     deploy(world, 'Deployment', 'shop', ['w1', 'w2']);
-    world.proxmox.memberships.of.set(8011, { ha: {} } as never);
+    world.proxmox.memberships.of.set(8011, { ha: {} });
     const privileges = [{ path: '/', privilege: 'Sys.Console' }];
     assert.deepEqual(await firstStep({ nextNode: { address: '10.0.1.51' }, machine: { privileges } }), []);
   });

@@ -53,7 +53,8 @@ const KLOG = /^([IWEF])\d{4} (?:[\d:.]+ +\d+ )?\S+\] (.*)/;
 /** Talos' own log has no levels. It has this line once for each different error of a download. */
 const RETRY = /\bretrying error: (.*)/;
 /** The last words of a Go program. Those about a flag come before its usage, which is longer than the end of a log. */
-const LAST_WORDS = /^(panic|fatal error|Error|flag provided but not defined): |^invalid (boolean )?value .* for (flag )?-/;
+const LAST_WORDS =
+  /^(panic|fatal error|Error|flag provided but not defined): |^invalid (boolean )?value .* for (flag )?-/;
 
 /** The most telling first. */
 export function signsInLog(lines: string[], { source, rank, countsEachError }: LogRules, now: number): RawSign[] {

@@ -1,6 +1,5 @@
 import { fewAtOnce } from '../../clients/askNodes.js';
 import { readEtcdState } from '../../clients/etcdState.js';
-import type { Pod } from '../../clients/kubernetesObjects.js';
 import type { Session } from '../../clients/session.js';
 import type { MachineStatus } from '../../clients/talosOutput.js';
 import type { TalosService } from '../../clients/talosServices.js';
@@ -77,7 +76,7 @@ export async function readMachineSigns(session: Session, machine: AskedMachine):
     member.role === 'controlplane' ? failingOnControlPlane(session, machine) : [],
   ]);
   const broken = services.filter(isFailing);
-  const reported = statuses.flatMap((status) => failingContainers(status as Pod['status'], now));
+  const reported = statuses.flatMap((status) => failingContainers(status, now));
   const runtimeLog = ofControlPlane.length > 0 ? await ask(() => talos.logs(address, 'cri')) : undefined;
   const logged = exitsInRuntimeLog(runtimeLog ?? [], now).filter(({ name }) => isTalosContainer(name));
   const containers = [...new Map([...reported, ...logged].map((one) => [one.name, one])).values()];

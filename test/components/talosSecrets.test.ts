@@ -14,6 +14,6 @@ describe('Talos secrets that sops has encrypted', () => {
     assert.equal(opts.import, undefined);
     const [hook] = opts.hooks?.beforeCreate ?? [];
     assert.ok(typeof hook === 'object');
-    assert.throws(() => void hook.callback({} as never), /npx prox-ops secrets import /);
+    await assert.rejects(async () => hook.callback({} as never), /npx prox-ops secrets import /);
   });
 });

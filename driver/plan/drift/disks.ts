@@ -253,21 +253,20 @@ export function ownUnused({ recorded, live: { config = {} } }: Sides): [key: str
 function detachedSystemDisk(sides: Sides): ManualChange[] {
   const { wanted, recorded, live } = sides;
   const slot = plannedOptions(recorded.vm ?? {})[SYSTEM_DISK]?.['interface'];
-  const [unused, ...others] = ownUnused(sides);
-  if (slot === undefined || !live.row || live.config?.[slot] !== undefined || !unused || others.length > 0) return [];
-  const [{ vmid, node: host }, [, volume]] = [live.row, unused];
-  const attach = [
-    'qm',
-    'set',
-    vmid,
-    `--${slot}`,
-    plannedDrive(sides.recorded.vm, SYSTEM_DISK, volume),
-    '--boot',
-    `order=${slot}`,
-  ];
-  const message = `${wanted.name} cannot boot, because its system disk ${volume} was detached from VM ${vmid}.`;
-  const about = { node: wanted.name, of: 'disk', setting: SYSTEM_DISK, wanted: volume } as const;
-  return [changeBy('detach-system-disk', about, message, { undo: onHost('attach it', host, attach) })];
+  const volumes = ownUnused(sides).map(([, volume]) => volume);
+  const [volume, ...others] = volumes;
+  if (slot === undefined || !live.row || live.config?.[slot] !== undefined || volume === undefined) return [];
+  const { vmid, node: host } = live.row;
+  const attaching = (purpose: string, one: string): WayOut => {
+    const drive = plannedDrive(recorded.vm, SYSTEM_DISK, one);
+    return onHost(purpose, host, ['qm', 'set', vmid, `--${slot}`, drive, '--boot', `order=${slot}`]);
+  };
+  const choices = volumes.map((one) => attaching(`attach ${one} if it is the system disk`, one).text);
+  const undo = others.length === 0 ? attaching('attach it', volume) : { text: choices.join('\n') };
+  const which = others.length === 0 ? ` ${volume}` : '';
+  const message = `${wanted.name} cannot boot, because its system disk${which} was detached from VM ${vmid}.`;
+  const about = { node: wanted.name, of: 'disk', setting: SYSTEM_DISK, wanted: volumes.join(' or ') } as const;
+  return [changeBy('detach-system-disk', about, message, { undo })];
 }
 
 /** The same for a data disk that has no holder yet. Its VM lists it as unused. */

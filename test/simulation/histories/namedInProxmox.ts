@@ -22,6 +22,14 @@ export const NAMED_IN_PROXMOX: Record<string, [Step[], Cluster]> = {
     ],
     { system: 'ceph', data: 'local-lvm' },
   ],
+  'a detached system disk next to an unused disk': [
+    [
+      { does: 'in Proxmox', what: 'unused-disk', seed: 597872319 },
+      { does: 'in Proxmox', what: 'detach-system-disk', seed: 515989277 },
+      { does: 'settle', seed: 1169260494 },
+    ],
+    { system: 'ceph', data: 'ceph' },
+  ],
   'a cloned and a deleted holder': [
     [
       { does: 'in Proxmox', what: 'holder-start', seed: 543493405 },

@@ -30,6 +30,8 @@ export class ProxmoxOwner extends Owner {
     repairs: [],
     edit: (edits) => this.editForGood(edits),
   };
+  /** The volumes that VMs have booted from. Only the owner knows that of a detached one. */
+  private readonly systemDisks = new Set<string>();
 
   constructor(
     protected override readonly site: ProxmoxHistory,
@@ -40,6 +42,8 @@ export class ProxmoxOwner extends Owner {
 
   override async take(step: Step): Promise<void> {
     if (this.own.backups.size === 0) await this.backUp();
+    for (const { config } of this.site.proxmox.site.vms.all())
+      this.systemDisks.add(String(config['scsi0']).replace(/,.*/, ''));
     await super.take(step);
   }
 
@@ -65,6 +69,9 @@ export class ProxmoxOwner extends Owner {
   protected override async follow(way: WayOut, about: Blocker, mustNotRestart: boolean): Promise<Ended> {
     if (way.command) return super.follow(way, about, mustNotRestart);
     this.tell(way.text);
+    const choices = way.text.matchAll(/attach (\S+) if it is the system disk, run on (\w+): (.*)/g);
+    const [text, , host = '', command = ''] = choices.find(([, volume = '']) => this.systemDisks.has(volume)) ?? [];
+    if (text !== undefined) return this.shell(command.split(' '), { text, host });
     if (await this.repair(about)) return { exitCode: 0, begun: [], output: '' };
     throw new Stuck(`the owner cannot follow this advice: ${way.text}`);
   }
